@@ -4,7 +4,7 @@
 //! A [`trace::Trace`] contains the reads and writes of a history, sorted by session, and
 //! [`read_sources::ReadSources`] adds the write from which each read got its value. For most
 //! models, the result is a [`relation::Relation`] that must have no cycle. The definitions, proofs
-//! and limits are in `docs/checkers/weaker-models.md`.
+//! and limits are in `docs/design/weaker-rules.md`.
 
 mod argument_builder;
 mod blocks;

@@ -15,6 +15,8 @@ fn main() -> Result<(), String> {
     collect(Path::new("docs"), 0, &mut pages).map_err(|error| {
         format!("cannot read harness/cli/docs: {error}; it must be a symbolic link to ../../docs")
     })?;
+    // The table of contents is no topic.
+    pages.retain(|path| !path.ends_with("SUMMARY.md"));
     pages.sort();
     let entry = |path: &PathBuf| {
         let path = path.to_string_lossy();

@@ -2,7 +2,7 @@
 //!
 //! The histories are in memory, so the times cover only the checks. The peer judges the whole
 //! database as one linearizable object, which is the same property. Numbers as arguments replace
-//! the sizes, and the name of a level replaces the level. `docs/figures.md` has the results.
+//! the sizes, and the name of a level replaces the level.
 
 mod serial;
 

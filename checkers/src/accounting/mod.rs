@@ -4,8 +4,8 @@
 //! Each checker tracks a number or the elements of a collection through a history, without
 //! searching for an order of the operations. Memory is proportional to the history, and time nearly
 //! so; the checkers state their own bounds. The rules are those of Jepsen's checkers of the same
-//! names, made exact where Jepsen's are not. `docs/checkers/accounting.md` lists claims, rules and
-//! differences.
+//! names, made exact where Jepsen's are not. `docs/design/accounting-rules.md` lists claims, rules
+//! and differences.
 //!
 //! All accounting checkers follow these rules: an operation that ended `fail` had no effect; one
 //! that ended `info` may have taken effect at any time after its invocation, or never; operations

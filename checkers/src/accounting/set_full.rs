@@ -37,7 +37,7 @@ use crate::{Budget, Checker};
 /// without a violation and without a stable element.
 ///
 /// O(operations + elements in all reads); memory proportional to the same.
-/// Source: Jepsen's `checker/set-full`; the differences are in `docs/checkers/accounting.md`.
+/// Source: Jepsen's `checker/set-full`; the differences are in `docs/design/accounting-rules.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SetFull {
     linearizable: bool,

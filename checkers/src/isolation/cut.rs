@@ -1,6 +1,6 @@
 //! Transactions on lists that no later event can make relevant, so that a check may drop them.
 //!
-//! The proof is in `docs/checkers/online.md`, under *Dropping transactions*.
+//! The proof is in `docs/design/online.md`, under *Dropping transactions*.
 
 use tribunal_history::{History, ValueId};
 

@@ -2,7 +2,7 @@
 //!
 //! Every search places one operation after another and backtracks where none is legal. The problem
 //! is NP-complete, so each search needs exponential time in the worst case and stops when its
-//! [`Budget`] ends. `docs/checkers/search.md` contains the rules that keep the searches short, with
+//! [`Budget`] ends. `docs/design/search.md` contains the rules that keep the searches short, with
 //! proofs.
 //!
 //! The files, in the order in which to read them:
@@ -84,7 +84,7 @@ pub(crate) enum Aim {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Engine {
     /// The default: just-in-time linearization (Lowe 2017, §4) with the rules of
-    /// `docs/checkers/search.md`.
+    /// `docs/design/search.md`.
     #[default]
     JustInTime,
     /// The search of Wing and Gong, which visits no configuration twice (Lowe 2017, §3), with three

@@ -57,7 +57,7 @@ const PARALLEL_STATES_MIN: u64 = 20_000;
 ///
 /// Cost: near-linear if one of the model's algorithms applies. Otherwise exponential in the number
 /// of operations open at a time in the worst case, limited by the budget. See
-/// `docs/checkers/linearizability.md`.
+/// `docs/design/linearizability-rules.md`.
 #[derive(Clone, Copy, Debug)]
 pub struct Linearizable<N = Cell> {
     model: N,

@@ -19,7 +19,7 @@ pub struct Applied {
 }
 
 /// Drops crashed operations that change no state: rule **N2** in
-/// `docs/checkers/deciding.md`.
+/// `docs/design/deciding.md`.
 ///
 /// Adding or removing such an operation in an order does not affect the others. O(n).
 pub fn drop_pure<M: Model>(model: &M, operations: &mut Vec<Interval<M>>) -> Applied {

@@ -1,6 +1,6 @@
 //! Operations on registers that no later event can make relevant, so that a check may drop them.
 //!
-//! The proof is in `docs/checkers/online.md`, under *Dropping operations*.
+//! The proof is in `docs/design/online.md`, under *Dropping operations*.
 
 use std::collections::HashMap;
 

@@ -34,7 +34,7 @@ const CAUSAL_ANOMALIES: [&str; 4] =
 /// The checker searches for the bad patterns of Bouajjani, Enea, Guerraoui and Hamza (POPL 2017,
 /// §3). The result is exact where each value read has one writer. Otherwise a violation found is
 /// still a violation, and without one the verdict is *unknown*. O(n · k) for k sessions. See
-/// `docs/checkers/weaker-models.md`.
+/// `docs/design/weaker-rules.md`.
 #[derive(Clone, Copy, Debug)]
 pub struct CausalConsistency {
     convergent: bool,

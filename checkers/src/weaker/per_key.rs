@@ -20,7 +20,7 @@ use crate::{Budget, Checker};
 /// last write. The orders of different keys are independent.
 ///
 /// O(n log n) for a key whose values identify their writers; otherwise the search of
-/// [`crate::SequentialConsistency`]. See `docs/checkers/weaker-models.md`.
+/// [`crate::SequentialConsistency`]. See `docs/design/weaker-rules.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PerKeySequential;
 

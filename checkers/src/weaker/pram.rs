@@ -22,7 +22,7 @@ use crate::{Budget, Checker};
 ///
 /// The result is exact where each value read has one writer. The checker judges one process at a
 /// time by saturation (the read-map case of Wei et al., TPDS 2016, is polynomial); O(n · k) for
-/// each round and process. See `docs/checkers/weaker-models.md`.
+/// each round and process. See `docs/design/weaker-rules.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Pram;
 

@@ -31,7 +31,7 @@ use crate::{Budget, Checker};
 /// four if and only if all four are valid.
 ///
 /// The result is exact where each value read has one writer. O(n log n). See
-/// `docs/checkers/weaker-models.md`.
+/// `docs/design/weaker-rules.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SessionGuarantees;
 

@@ -187,7 +187,7 @@ fn a_long_cycle_has_a_small_witness() {
     }
 }
 
-/// Measures the figures in `docs/figures.md`. Run with `cargo test --release -p
+/// Measures the speed of each model. Run with `cargo test --release -p
 /// tribunal-checkers --test weaker -- --ignored speed --nocapture`.
 #[test]
 #[ignore = "a measurement; a million operations take seconds in release mode"]

@@ -1,9 +1,11 @@
 //! `tribunal help`: shows the pages of `docs`, which the program embeds, and the help of commands.
 
 mod block;
+mod contents;
 mod inline;
 mod layout;
 mod man_pages;
+mod moved;
 mod page;
 mod terminal;
 
@@ -23,7 +25,7 @@ use crate::exit::{Exit, Failure};
     before_help = "\x1b[1mExamples:\x1b[0m
   tribunal help                                 list commands and topics
   tribunal help own-system                      show a page
-  tribunal help own-system promises             show one section of it
+  tribunal help faults clocks                   show one section of it
   tribunal help docs/ci.md                      show a page that a message names
   tribunal help run                             show the flags of a command",
     after_help = "On a terminal the text goes through the program that PAGER names, by default less.
@@ -56,14 +58,14 @@ pub(crate) fn help(args: &HelpArgs) -> Result<Exit, Failure> {
 
 /// Names that `help` accepts, each with a description: the pages, then the other commands.
 pub(crate) fn topics() -> Vec<(String, String)> {
-    let mut topics: Vec<_> = pages().collect();
+    let mut topics: Vec<_> = PAGES.iter().map(entry).collect();
     let commands = command_groups(&Cli::command()).into_iter().flat_map(|(_, group)| group);
     topics.extend(commands.filter(|(name, _)| Page::find(name).is_none()));
     topics
 }
 
-fn pages() -> impl Iterator<Item = (String, String)> {
-    PAGES.iter().map(|page| (page.topic().to_owned(), page.title().to_owned()))
+fn entry(page: &Page) -> (String, String) {
+    (page.topic().to_owned(), page.title().to_owned())
 }
 
 /// List of all commands and topics.
@@ -72,20 +74,21 @@ fn contents(width: usize) -> String {
         let rows = [(first.to_owned(), second.to_owned())].into_iter().chain(rows);
         Block::Table { rows: rows.map(|row| vec![row.0, row.1]).collect(), right: Vec::new() }
     };
-    let (of_checkers, general): (Vec<_>, Vec<_>) = pages().partition(|page| page.0.contains('/'));
     let usage = "`tribunal help TOPIC` shows a page of the manual, and `tribunal help COMMAND` \
                  the flags of a command. Begin with `tribunal help first-steps`.";
     let groups = command_groups(&Cli::command());
     let mut blocks = Vec::from(groups.map(|(title, commands)| table(title, "Effect", commands)));
-    blocks.extend([
-        table("Topic", "Page", [general, of_checkers].concat()),
-        Block::Paragraph(usage.to_owned()),
-    ]);
+    blocks.extend(
+        contents::parts()
+            .map(|(title, pages)| table(title, "Page", pages.into_iter().map(entry).collect())),
+    );
+    blocks.push(Block::Paragraph(usage.to_owned()));
     layout::render(&blocks, width, &|_| None)
 }
 
 /// Help of a command, a page, or a part of either. A name that is both gives both.
 fn explain(topic: &str, section: Option<&str>, width: usize) -> Result<String, Failure> {
+    let (topic, section) = moved::follow(topic, section);
     match (flags(&[topic], width), Page::find(topic), section) {
         (Some(flags), Some(page), None) => Ok(format!("{flags}\n{}", page.render(None, width)?)),
         (_, Some(page), section) => page.render(section, width),

@@ -2,7 +2,8 @@
 //!
 //! The controller opens a [`Disk`] for each node. At each start, a process in the node's mount
 //! namespace calls [`mount`]. A power cut is [`Disk::hold_syncs`], SIGKILL, [`Disk::release`], and
-//! [`Disk::settle`] once the node's processes have ended. `docs/disks.md` defines the crash models.
+//! [`Disk::settle`] once the node's processes have ended. `docs/design/disk-model.md` defines the
+//! crash models.
 //!
 //! `volume` has the files and the crash models, `control` decides which calls wait or fail, and
 //! `fuse` connects both to the kernel.

@@ -1,6 +1,6 @@
 //! Folder of a run. Files are written so that a crash leaves a readable prefix.
 //!
-//! `docs/results.md` describes each file. Replacing a file is atomic.
+//! `docs/design/run-files.md` describes each file. Replacing a file is atomic.
 
 mod disturbances;
 mod history_file;

@@ -1,6 +1,6 @@
 //! `history.jsonl`: one event per line, in the order the recorder saw them.
 //!
-//! The first line is `{"tribunal_history":1}`. See `docs/history-format.md`.
+//! The first line is `{"tribunal_history":1}`. See `docs/design/history-rules.md`.
 
 use std::io::Read;
 

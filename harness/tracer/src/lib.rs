@@ -1,5 +1,5 @@
 //! Tracer that gives unmodified programs their own clocks, reports their `sync` calls to the file
-//! system, and holds their sends. `docs/clocks.md` describes it for users.
+//! system, and holds their sends. `docs/design/clock-tracer.md` describes it for users.
 //!
 //! The controller has a [`Control`] for each node. Each process of the node starts through
 //! [`launch`], which attaches a tracer and executes the program. They share one file and nothing

@@ -124,7 +124,7 @@ fn long_test_filters_links_keys_and_the_pointer_work() {
     assert_eq!(json!(browser.complaints(&file)), json!([]));
 }
 
-/// Prints the figures of `docs/figures.md`. Run it with `--ignored --nocapture`.
+/// Prints the times of a large page. Run it with `--ignored --nocapture`.
 #[test]
 #[ignore = "measures speed"]
 fn speed_with_a_million_operations() {

@@ -1,7 +1,7 @@
 //! The rules of the just-in-time search: which steps lead from a configuration to the next.
 //!
 //! Each rule (**J0** to **J7**) leaves out steps without losing a legal order.
-//! `docs/checkers/search.md` proves each of them under the same name.
+//! `docs/design/search.md` proves each of them under the same name.
 
 use super::configuration::{Configuration, slots};
 use super::crash_counts::CrashCounts;

@@ -8,7 +8,7 @@
 //! number of operations open at a time.
 //!
 //! Three further rules make reads and crashed operations cheap. They lose no legal order; the
-//! proofs are in `docs/checkers/search.md`:
+//! proofs are in `docs/design/search.md`:
 //!
 //! - An operation that changes no state is placed as soon as it is legal, without trying
 //!   alternatives.

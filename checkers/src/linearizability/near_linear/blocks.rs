@@ -3,7 +3,7 @@
 //!
 //! The lemma compares the first end and the last beginning of each block. It takes O(n log n) time.
 //! It generalises the zones of Gibbons and Korach (1997, §4.2), whose blocks are one write and its
-//! reads. See `docs/checkers/blocks.md`.
+//! reads. See `docs/design/blocks.md`.
 
 use crate::{Interval, Model};
 

@@ -2,7 +2,7 @@
 //!
 //! All of them first group the operations by element ([`lifetimes::Lifetimes`]): the put, the take
 //! and the peeks between the two. Time is measured in [`slots`]. Proofs are in
-//! `docs/checkers/queues.md`, `docs/checkers/stack.md` and `docs/checkers/priority-queue.md`.
+//! `docs/design/queues.md`, `docs/design/stack.md` and `docs/design/priority-queue.md`.
 
 pub(crate) mod cover;
 pub(crate) mod coverage;

@@ -3,7 +3,7 @@
 //!
 //! In some models the answers determine this order: revisions of a register, offsets of a log,
 //! elements of a list, results of a fetch-and-add. Then linearizability is decided in linear time
-//! after sorting (Gibbons and Korach 1997, Theorem 4.13). See `docs/checkers/forced-order.md`.
+//! after sorting (Gibbons and Korach 1997, Theorem 4.13). See `docs/design/forced-order.md`.
 
 use crate::{Interval, Model};
 

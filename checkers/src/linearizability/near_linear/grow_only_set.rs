@@ -30,7 +30,7 @@ const NONE: u32 = u32::MAX;
 /// operation that must precede it. If an operation had ended before that moment, the constraints
 /// contain a cycle. ∎
 ///
-/// A crashed addition whose element was never seen is left out (see `docs/checkers/sets.md`).
+/// A crashed addition whose element was never seen is left out (see `docs/design/sets.md`).
 pub(crate) fn attempt<V: Data>(_: &Set<V>, operations: &[Operation<V>]) -> Attempt<Set<V>> {
     let elements = match Elements::of(operations) {
         Ok(elements) => elements,

@@ -33,7 +33,7 @@ const OPEN: u32 = u32::MAX;
 ///
 /// The order of a client's operations shows which acquire begins a hold and which release ends it.
 /// A legal order is a sequence of holds, so the block lemma decides (see
-/// `docs/checkers/blocks.md`). A hold without a release is a block that never ends.
+/// `docs/design/blocks.md`). A hold without a release is a block that never ends.
 ///
 /// A crashed acquire is dropped: its client performs no further operation, so no release can
 /// follow, and without the acquire the lock is free more often. A crashed release counts like a
@@ -68,7 +68,7 @@ pub(crate) fn attempt_mutex(lock: &Mutex, operations: &[Interval<Mutex>]) -> Att
 }
 
 /// Judges a fenced lock: the tokens determine the order of the holds, so the forced-order lemma
-/// decides (see `docs/checkers/forced-order.md`). Other rules are as in [`attempt_mutex`]. Takes
+/// decides (see `docs/design/forced-order.md`). Other rules are as in [`attempt_mutex`]. Takes
 /// O(n log n) time.
 pub(crate) fn attempt_fenced_lock(
     lock: &FencedLock,

@@ -2,7 +2,7 @@
 //!
 //! A log numbers its messages (offsets), a versioned register its writes (revisions). Each read
 //! comes after the changes that it shows and before the next change. The forced-order lemma then
-//! decides. See `docs/checkers/forced-order.md`.
+//! decides. See `docs/design/forced-order.md`.
 
 mod conflict;
 mod model;

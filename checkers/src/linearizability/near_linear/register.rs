@@ -5,7 +5,7 @@
 //! every legal order their operations are adjacent. The block that begins with the initial nil
 //! comes first. The lemma in [`super::blocks`] decides whether the blocks have an order. Crashed
 //! operations whose value was never seen are dropped; the others belong to their block. See
-//! `docs/checkers/blocks.md`.
+//! `docs/design/blocks.md`.
 
 mod clusters;
 mod conflict;

@@ -1,7 +1,7 @@
 //! Judges numbers with fetch-and-add: the numbers returned determine the order.
 //!
 //! The number only grows, so operations are ordered by the value they returned. The forced-order
-//! lemma then decides. See `docs/checkers/forced-order.md`.
+//! lemma then decides. See `docs/design/forced-order.md`.
 
 use super::forced_order::{Inversion, Ranked, forced_order};
 use crate::Interval;

@@ -6,7 +6,7 @@
 //! the order of the appends. A completed put or append whose token was never read is a block of its
 //! own, because it can always take effect just before the next put. Crashed ones whose token was
 //! never read are dropped. The lemma in [`super::blocks`] decides whether the blocks have an order.
-//! See `docs/checkers/blocks.md`.
+//! See `docs/design/blocks.md`.
 
 mod conflict;
 mod conflict_builder;

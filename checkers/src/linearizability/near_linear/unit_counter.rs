@@ -33,7 +33,7 @@ const NONE: u32 = u32::MAX;
 /// ends first comes first, because all additions are equal. So no order is legal if a read returned
 /// less than N at its beginning, or more than the number of additions that began before its end.
 /// The argument is the one for scheduling by earliest due date (Jackson 1955); see
-/// `docs/checkers/counter.md`. ∎
+/// `docs/design/counter.md`. ∎
 pub(crate) fn attempt(_: &Counter, operations: &[Interval<Counter>]) -> Attempt<Counter> {
     match step_of(operations) {
         Err(obstacle) => Attempt::Inapplicable(obstacle),

@@ -14,8 +14,8 @@
 //! the history. An operation takes O(stored blocks) time.
 //!
 //! *Source*: Golab, Li, Shah 2011 (*Analyzing consistency properties for fun and profit*, §4) for
-//! reads and writes; the chains of cas operations are our own (`docs/checkers/blocks.md`). The
-//! proofs are in `docs/checkers/online.md`.
+//! reads and writes; the chains of cas operations are our own (`docs/design/blocks.md`). The
+//! proofs are in `docs/design/online.md`.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 

@@ -12,7 +12,7 @@
 //! - **N5** Keys are judged one by one, because linearizability is local (Herlihy and Wing 1990,
 //!   §3.1).
 //!
-//! Each function has its proof; `docs/checkers/deciding.md` has all of them.
+//! Each function has its proof; `docs/design/deciding.md` has all of them.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};

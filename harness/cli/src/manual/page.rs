@@ -6,7 +6,7 @@ use super::block::Block;
 use super::{block, layout};
 use crate::exit::Failure;
 
-/// All Markdown files of `docs`, in the order of their paths. `build.rs` lists them.
+/// All pages of `docs`, in the order of their paths. `build.rs` lists them.
 pub(super) const PAGES: &[Page] = include!(concat!(env!("OUT_DIR"), "/pages.rs"));
 
 /// Beginning of a link to another page. It is explained below each text that has one.
@@ -92,7 +92,7 @@ pub(super) fn topic_of(path: &str) -> &str {
 }
 
 /// Name of a heading in links, by the rule of GitHub and GitLab.
-fn anchor(heading: &str) -> String {
+pub(super) fn anchor(heading: &str) -> String {
     let is_kept = |it: &char| it.is_alphanumeric() || matches!(it, '-' | '_');
     heading.to_lowercase().replace(' ', "-").chars().filter(is_kept).collect()
 }

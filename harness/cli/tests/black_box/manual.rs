@@ -28,13 +28,13 @@ fn every_page_of_docs_is_a_topic() {
     let (docs, list) = (root().join("docs"), help(&[]).exits(0).stdout);
     let pages = files(&docs, ".md");
     assert!(pages.len() > 30, "{pages:?}");
-    for page in pages {
+    for page in pages.iter().filter(|it| !it.ends_with("SUMMARY.md")) {
         let name = page.strip_prefix(&docs).expect("below docs").to_str().expect("UTF-8");
         let topic = name.trim_end_matches(".md").trim_end_matches("/README");
         assert!(list.contains(&format!("\n{topic} ")), "{topic} is not listed");
         let shown = help(&[topic]).exits(0).stdout;
         // Layout changes marks and spaces, and drops the targets of links, but no other word.
-        let source = fs::read_to_string(&page).expect("a page");
+        let source = fs::read_to_string(page).expect("a page");
         let plain = source.split_whitespace().filter(|word| word.chars().all(char::is_alphabetic));
         let words: std::collections::BTreeSet<_> = shown.split_whitespace().collect();
         for word in plain {
@@ -66,7 +66,7 @@ fn commands_have_their_help() {
     let flags = Ended::of(Tribunal::new().command(&["check", "--help"]).env("COLUMNS", "100"));
     assert_eq!(help(&["check"]).exits(0).stdout.trim_end(), flags.stdout.trim_end());
     help(&["new", "system"]).exits(0).prints("Usage: tribunal new system");
-    help(&["explore"]).exits(0).prints("Usage: tribunal explore").prints("Reduction of states");
+    help(&["explore"]).exits(0).prints("Usage: tribunal explore").prints("EXHAUSTED");
 }
 
 #[test]

@@ -1,5 +1,4 @@
-//! Checks the dependencies between crates against the diagram in ARCHITECTURE.md, and the
-//! requirements for installing and packaging.
+//! Checks which crate may use which, and the requirements for installing and packaging.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

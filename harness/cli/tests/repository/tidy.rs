@@ -136,13 +136,12 @@ fn broken_links_are_noticed() {
 
 #[test]
 fn every_page_of_the_manual_is_in_its_index() {
-    for (name, _) in sources::read(".md").iter().filter(|(name, _)| name.starts_with("docs/")) {
-        let (index, link) = match name.strip_prefix("docs/checkers/") {
-            Some(file) if file != "README.md" => ("docs/checkers/README.md", file),
-            _ => ("README.md", name.as_str()),
-        };
-        let text = std::fs::read_to_string(root().join(index)).expect("the index");
-        assert!(links(&text).iter().any(|it| it == link), "{index} has no link to {link}");
+    let contents = std::fs::read_to_string(root().join("docs/SUMMARY.md")).expect("the contents");
+    let listed = links(&contents);
+    for (name, _) in sources::read(".md") {
+        if let Some(page) = name.strip_prefix("docs/").filter(|it| *it != "SUMMARY.md") {
+            assert!(listed.iter().any(|it| it == page), "docs/SUMMARY.md lacks {page}");
+        }
     }
 }
 

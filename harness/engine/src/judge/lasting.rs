@@ -1,5 +1,5 @@
 //! Table of the violations that *last*: if a prefix of a record has one, the same checker finds a
-//! violation in the whole record. docs/checkers/online.md gives the reasons.
+//! violation in the whole record. docs/design/online.md gives the reasons.
 
 use tribunal_checkers::Checker;
 use tribunal_history::{FaultRecord, Finding, Injection, Nanos};

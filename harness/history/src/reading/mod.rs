@@ -4,7 +4,7 @@
 //! [`read`] detects the format by the first bytes and reads the rest as a stream. Missing fields
 //! (times, indexes, values that a completion does not repeat) are filled in and counted in
 //! [`Notes`]. An invalid entry is a [`ReadError`] with its line. With [`ReadOptions::lenient`] it
-//! is a warning, and its operation gets an unknown outcome. See `docs/history-format.md`.
+//! is a warning, and its operation gets an unknown outcome. See `docs/design/history-rules.md`.
 //!
 //! A file of another tool may leave open whether its values contain keys ([`KeysInValues`]), and
 //! whether a write's answer is its value ([`Answers`]). [`read`] takes the likelier meaning.

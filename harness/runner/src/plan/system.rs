@@ -218,10 +218,7 @@ pub(crate) fn load(folder: &str) -> Result<&'static System, Failure> {
             let message = format!(
                 "{folder}/system.toml: no checker decides whether workload '{name}' keeps the claim"
             );
-            return Err(usage(
-                message,
-                "choose other promises in [[claim]]; see docs/own-system.md",
-            ));
+            return Err(usage(message, "choose other promises in [[claim]]; see docs/claims.md"));
         }
     }
     Ok(system)

@@ -5,7 +5,7 @@
 //! element needs a slot that no higher element covers (see [`super::cover`]). Then the slots that
 //! the element itself covers are closed to lower elements. Answers that found the container empty
 //! come last. In a bag, no element is higher than another. The proof that these slots give a legal
-//! order is in `docs/checkers/priority-queue.md`.
+//! order is in `docs/design/priority-queue.md`.
 
 use super::cover::{Cover, covered};
 use super::crashed_takes::judge_with_crashed_takes;

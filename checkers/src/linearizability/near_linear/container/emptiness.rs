@@ -4,7 +4,7 @@
 //! container can be empty in a slot if no other element covers the slot, and if at most as many
 //! loose elements were put before the slot as crashed takes had begun. The set of these loose
 //! elements only grows with time, so each answer can choose its slot independently. The proof is in
-//! `docs/checkers/queues.md`.
+//! `docs/design/queues.md`.
 
 use super::cover::{Cover, covered};
 use super::crashed_takes::{CrashedTakes, Due};

@@ -7,7 +7,7 @@
 //! there is a cycle, then there is one of at most three elements.
 //!
 //! Without peeks, this is the theorem of Henzinger, Sezgin and Vafeiadis (CONCUR 2013). The proof
-//! for peeks is our own, in `docs/checkers/queues.md`.
+//! for peeks is our own, in `docs/design/queues.md`.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -217,7 +217,7 @@ impl<'a> Sorter<'a> {
 
     /// A cycle among the remaining elements, none of which may come next. It consists of the
     /// element with the lowest `put_last` and the two with the lowest `seen_by`; the proof is in
-    /// `docs/checkers/queues.md`.
+    /// `docs/design/queues.md`.
     fn cycle(&self) -> Cycle {
         let heads = [
             self.by_put_last.head(),

@@ -6,7 +6,7 @@
 //! until all elements are judged, or until no slot is permissive: then there is no legal order.
 //!
 //! Two parts are our own: a peek needs a slot in which only its own element was certainly present,
-//! and the algorithm also returns the order. The proofs are in `docs/checkers/stack.md`.
+//! and the algorithm also returns the order. The proofs are in `docs/design/stack.md`.
 
 use super::cover::{Cover, covered};
 use super::crashed_takes::judge_with_crashed_takes;

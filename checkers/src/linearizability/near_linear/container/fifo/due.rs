@@ -18,7 +18,7 @@ const PEEKED_LOOSE_MAX: usize = 64;
 /// n) time.
 ///
 /// A loose element must be gone before the queue shows an element behind it, and before an answer
-/// finds the queue empty. This is exact if no loose element was peeked (`docs/checkers/queues.md`).
+/// finds the queue empty. This is exact if no loose element was peeked (`docs/design/queues.md`).
 /// If some were peeked, one of these may stay at the head forever.
 ///
 /// # Errors
