@@ -33,7 +33,7 @@ impl Observing {
 
     pub(super) fn close(&mut self) {
         if let Some((timeline, place)) = self.timeline.take() {
-            // A repetition of the run finds the place taken.
+            // Keep the first timeline: `set` fails harmlessly when the run is repeated.
             let _ = place.set(timeline);
         }
     }
