@@ -2,6 +2,7 @@
 
 mod groups;
 pub(crate) mod settings;
+mod short_help;
 mod sites;
 mod tips;
 
@@ -26,6 +27,7 @@ use crate::manual::{HelpArgs, ManArgs};
 use crate::new::NewArgs;
 use crate::replay::ReplayArgs;
 use crate::run::RunArgs;
+use crate::schema::SchemaArgs;
 use crate::serve::ServeArgs;
 use crate::watchdog::WatchdogArgs;
 
@@ -76,7 +78,8 @@ impl Cli {
     /// If it is not valid, or asks for help or the version.
     pub(crate) fn of_process() -> Result<Cli, clap::Error> {
         let words = with_maelstrom_words(std::env::args_os().collect::<Vec<_>>())?;
-        let matches = groups::with_groups(Cli::command()).try_get_matches_from(words);
+        let program = short_help::if_asked(groups::with_groups(Cli::command()), &words);
+        let matches = program.try_get_matches_from(words);
         Cli::from_arg_matches_mut(&mut matches.map_err(tips::with_tip)?)
     }
 }
@@ -137,6 +140,8 @@ pub(crate) enum Command {
     Bench(BenchArgs),
     /// Show a page of the manual, or the help of a command.
     Help(HelpArgs),
+    /// Print the JSON Schema of a kind of file, for editors.
+    Schema(SchemaArgs),
     /// Write the man pages.
     Man(ManArgs),
     /// Print a completion script for a shell.

@@ -34,9 +34,12 @@ mod output;
 mod progress;
 mod project;
 mod prune;
+#[cfg(test)]
+mod reference;
 mod replay;
 mod report;
 mod run;
+mod schema;
 mod serve;
 mod show;
 mod shrink;
@@ -175,6 +178,7 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
         Command::Index(args) => index::command(cli, args),
         Command::Serve(args) => serve::command(cli, args),
         Command::Help(args) => manual::help(args),
+        Command::Schema(args) => Ok(schema::command(args)),
         Command::Man(args) => manual::man(args),
         Command::Bench(args) => bench::command(cli, args),
         Command::Completions(args) => completions::command(args),
@@ -213,6 +217,7 @@ fn starts_threads(command: &Command) -> bool {
         | Command::Merge(_)
         | Command::New(_)
         | Command::Help(_)
+        | Command::Schema(_)
         | Command::Man(_)
         | Command::Completions(_)
         | Command::Node(_)

@@ -13,6 +13,7 @@ use tribunal_cluster::THIS_PROGRAM;
 
 use crate::exit::{Exit, Failure};
 use crate::output;
+use crate::schema::Schema;
 use compose::{ComposeArgs, Translation};
 use language::Language;
 
@@ -21,6 +22,9 @@ const FILES: [(&str, &str); 2] = [
     ("system.toml", include_str!("new/system/system.toml")),
     ("server.py", include_str!("new/system/server.py")),
 ];
+
+/// File from which editors complete and check `system.toml`.
+const SCHEMA_FILE: &str = "system.schema.json";
 
 /// Flags of `new`.
 #[derive(Debug, Args)]
@@ -109,7 +113,11 @@ fn write_with_client(
 ) -> std::io::Result<()> {
     fs::create_dir(folder)?;
     let client = language.files().iter().map(|(file, text)| (*file, (*text).to_owned()));
-    for (file, text) in files.iter().cloned().chain(client) {
+    let schema = [(SCHEMA_FILE, Schema::System.text().to_owned())];
+    for (file, mut text) in files.iter().cloned().chain(client).chain(schema) {
+        if file == "system.toml" {
+            text.insert_str(0, &format!("#:schema ./{SCHEMA_FILE}\n"));
+        }
         let mut file = OpenOptions::new().write(true).create_new(true).open(folder.join(file))?;
         file.write_all(language.describe(&text).as_bytes())?;
     }
@@ -127,6 +135,9 @@ mod tests {
         write(&path, "mine", Language::Python, false).unwrap();
         let system = tribunal_systems::load(&path).unwrap();
         assert_eq!(system.name, "mine");
+        let text = fs::read_to_string(path.join("system.toml")).unwrap();
+        let schema = text.lines().next().unwrap().strip_prefix("#:schema ").unwrap();
+        assert_eq!(fs::read_to_string(path.join(schema)).unwrap(), Schema::System.text());
         assert!(write(&path, "mine", Language::Python, false).is_err());
     }
 }

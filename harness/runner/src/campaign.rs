@@ -1,7 +1,7 @@
 //! Campaigns: many batches from one file, with one result. `merge` joins the results of shards.
 
 mod combination;
-mod file;
+pub(crate) mod file;
 mod merge;
 mod outcome;
 mod outline;

@@ -14,6 +14,8 @@ pub use crate::plan::{
     PreparedTest, isolation_levels, prepare, served_by, spec, spec_for_any_folder,
 };
 pub use crate::regression::{Retested, run_regression};
+#[cfg(feature = "schema")]
+pub use crate::released::schedule_file::WrittenSchedule;
 pub use crate::replay::{ReplaySettings, replay};
 pub use crate::run::sim::trace;
 pub use crate::run::{FinishedRun, prepare_run, report_page, run, workload_and_nemesis};
@@ -64,8 +66,9 @@ pub mod job {
 
 /// Keys of the settings.
 pub mod keys {
+    pub use crate::campaign::file::campaign_keys;
     pub use crate::settings::keys::{
-        Field, Key, Kind, OF_JEPSEN, default_number, default_of, named, names,
+        Field, Key, Kind, OF_JEPSEN, PLURALS, default_number, default_of, named, names,
     };
 }
 

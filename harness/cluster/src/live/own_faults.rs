@@ -21,15 +21,19 @@ pub(super) const UNSURE_STATUS: i32 = 75;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum NodeFate {
-    /// The node goes on serving.
+    /// The node goes on serving. The fault runs `start`, and later `heal` if there is one.
     #[default]
     Runs,
-    /// The node need not serve, and may exit. The heal then starts it.
+    /// After `start` the node need not serve, and may exit. The heal is the same as for `stops`;
+    /// with `wipe` or `options` it first kills the node.
     Leaves,
-    /// The node is killed, and the heal starts it.
+    /// The fault runs `start`, which may shut the node down, and kills the node. The heal applies
+    /// `wipe`, runs `heal`, starts the node with `options`, which stay, and runs `when-ready`.
     Stops,
-    /// The node is restarted with other options, and at the heal with its former ones.
+    /// The fault runs `start`, kills the node and starts it with `options`. The heal kills it, runs
+    /// `heal`, starts it with its former options, and runs `when-ready`.
     Restarts,
 }
 

@@ -12,6 +12,7 @@ use crate::{FaultFamily, Nanos};
 /// (Rebello et al., *Can Applications Recover from fsync Failures?*, USENIX ATC 2020).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum FileSystem {
     /// The page cache keeps the data; the file's new length reaches the disk, but the data does
     /// not.
@@ -37,6 +38,7 @@ impl fmt::Display for FileSystem {
 /// `skip` is the number of calls of the affected kind that succeed before the fault strikes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum DiskFault {
     /// One sync fails with `EIO`. The node stops and its machine loses power, because after a
     /// failed sync the page cache shows data that the device does not have. The node restarts at

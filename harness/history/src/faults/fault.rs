@@ -9,6 +9,7 @@ use crate::{DiskFault, FaultId, Nanos, NodeId, PacketFault, Targets};
 /// One end of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum LinkEnd {
     /// All clients together.
     Harness,
@@ -28,6 +29,7 @@ impl fmt::Display for LinkEnd {
 /// A directed message path. Between clients and a node, one connection carries both directions:
 /// requests from the clients and replies from the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Link {
     /// End that sends the messages.
     pub from: LinkEnd,
@@ -101,6 +103,7 @@ impl LinkFault {
 /// Treatment of a link's held bytes when the fault is healed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum LinkHeal {
     /// Held bytes are delivered on the same connection.
     Deliver,
@@ -111,6 +114,7 @@ pub enum LinkHeal {
 /// One of a node's two clocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum ClockKind {
     /// Time of day.
     Wall,
@@ -130,6 +134,7 @@ impl fmt::Display for ClockKind {
 /// Direction of a one-way link fault, seen from the chosen node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum Direction {
     /// Messages to the node. If only these are cut, the node can send but not receive.
     Inbound,
@@ -149,6 +154,7 @@ impl fmt::Display for Direction {
 /// Kind of call at which a node loses power.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum CrashPoint {
     /// A write to a file. The data of this write reaches the page cache before the power fails.
     Write,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 /// A family of faults. The option `--nemesis` and the claims of systems name faults by family.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum FaultFamily {
     /// Links between nodes are cut.
     Partition,

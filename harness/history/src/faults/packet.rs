@@ -38,36 +38,47 @@ const BURST_MAX: Nanos = Nanos::from_millis(250);
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PacketFault {
-    /// Share of packets that are lost.
+    /// Packets that are lost, per million; below 1,000,000.
+    #[cfg_attr(feature = "schema", schemars(range(max = 999_999)))]
     pub loss_ppm: u32,
-    /// Additional delay of each packet, in nanoseconds.
+    /// Additional delay of each packet; at most 10 s.
     pub delay: Nanos,
-    /// Maximum deviation from `delay` in both directions, uniformly distributed.
+    /// Largest deviation from `delay` in both directions, uniformly distributed; at most `delay`.
     pub jitter: Nanos,
-    /// Share of packets that arrive twice.
+    /// Packets that arrive twice, per million.
+    #[cfg_attr(feature = "schema", schemars(range(max = 1_000_000)))]
     pub duplicate_ppm: u32,
-    /// Share of packets that skip the delay and so overtake earlier ones.
+    /// Packets that skip the delay and so overtake earlier packets, per million. Needs a `delay`.
+    #[cfg_attr(feature = "schema", schemars(range(max = 1_000_000)))]
     pub reorder_ppm: u32,
-    /// Maximum bandwidth in bytes per second; 0 for no limit.
+    /// Bytes per second on each link, for all its connections together: at least 1,000, or 0 for no
+    /// limit.
     pub bandwidth: u64,
-    /// Share of packets that are lost during a burst. The times between bursts and their lengths
-    /// are distributed exponentially: the model of Gilbert (1960) and Elliott (1963).
+    /// Packets that are lost during a burst, per million. The times between bursts and their
+    /// lengths are distributed exponentially: the model of Gilbert (1960) and Elliott (1963).
+    /// Simulator only.
     #[serde(skip_serializing_if = "is_zero")]
     pub burst_loss_ppm: u32,
-    /// Mean time from the end of one burst to the beginning of the next.
+    /// Mean time from the end of one burst to the beginning of the next, in nanoseconds; at least 1
+    /// ms.
     #[serde(skip_serializing_if = "is_zero_time")]
+    #[cfg_attr(feature = "schema", schemars(with = "u64"))]
     pub burst_every: Nanos,
-    /// Mean length of a burst.
+    /// Mean length of a burst, in nanoseconds; at least 1 ms.
     #[serde(skip_serializing_if = "is_zero_time")]
+    #[cfg_attr(feature = "schema", schemars(with = "u64"))]
     pub burst_lasts: Nanos,
-    /// Share of packets in which bits flip. If frames have a checksum, the receiver closes the
-    /// connection or drops the datagram.
+    /// Packets in which bits flip, per million. If frames have a checksum, the receiver closes the
+    /// connection or drops the datagram. Simulator only.
     #[serde(skip_serializing_if = "is_zero")]
+    #[cfg_attr(feature = "schema", schemars(range(max = 1_000_000)))]
     pub corrupt_ppm: u32,
-    /// Share of packets after which the link sends an older packet again. The copy may arrive after
-    /// the receiver has restarted or entered a new term.
+    /// Packets after which the link sends an older packet again, per million. The copy may arrive
+    /// after the receiver has restarted or entered a new term. Simulator only.
     #[serde(skip_serializing_if = "is_zero")]
+    #[cfg_attr(feature = "schema", schemars(range(max = 1_000_000)))]
     pub replay_ppm: u32,
 }
 

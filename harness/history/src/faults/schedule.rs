@@ -89,6 +89,7 @@ impl PlannedFault {
 /// Start of a planned fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum At {
     /// Time in nanoseconds after the start of the load.
     Time(Nanos),
@@ -109,6 +110,7 @@ pub enum At {
 /// Targets of a planned fault, resolved to nodes or links at installation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum Targets {
     /// The current leader, or one random node if no leader is known.
     Leader,
@@ -165,6 +167,7 @@ impl fmt::Display for Targets {
 /// Pattern in which a partition cuts the links between nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum PartitionShape {
     /// Two parts, the larger one a majority; the targets determine the smaller part.
     Halves,
@@ -190,9 +193,12 @@ impl fmt::Display for PartitionShape {
     }
 }
 
-/// Kind of a planned fault. Unlike [`FaultKind`], it chooses links by a pattern.
+/// Kind of a planned fault.
+///
+/// Unlike [`FaultKind`], it chooses links by a pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum PlannedKind {
     /// Cuts links between nodes.
     Partition {
@@ -242,7 +248,7 @@ pub enum PlannedKind {
     /// Changes packets on all links between the targets and other nodes, and on the links among the
     /// targets.
     Packet {
-        /// Only messages to the targets, or only messages from them; `None` for both.
+        /// Only messages to the targets, or only messages from them. The default is both.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         direction: Option<Direction>,
         /// The packet fault.
@@ -250,7 +256,7 @@ pub enum PlannedKind {
     },
     /// Changes packets between clients and the targets.
     ClientPacket {
-        /// Only messages to the targets, or only messages from them; `None` for both.
+        /// Only messages to the targets, or only messages from them. The default is both.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         direction: Option<Direction>,
         /// The packet fault.

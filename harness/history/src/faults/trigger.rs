@@ -10,17 +10,20 @@ use crate::{Action, FaultId, Nanos, stable_words};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Trigger {
-    /// What a node must do.
+    /// Kind of event.
     pub event: Action,
-    /// [Words](crate::stable_words) that the event must have in a row; empty for any. The label of
-    /// a message must begin with them.
+    /// Whole words that the event's text must have in a row; by default any text matches. The label
+    /// of a message must begin with them. Case matters; punctuation and words with a digit are
+    /// ignored. At most 1,000 bytes.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub what: String,
-    /// Number of such events that pass first.
+    /// Number of matching events that pass first; 0 by default, at most 1,000,000.
     #[serde(default, skip_serializing_if = "is_default")]
+    #[cfg_attr(feature = "schema", schemars(range(max = 1_000_000)))]
     pub skip: u32,
-    /// Time from the event to the start or the heal, in nanoseconds.
+    /// Time from the event to the start or the heal; 0 by default, at most 24 h.
     #[serde(default, skip_serializing_if = "is_default")]
     pub delay: Nanos,
 }
@@ -73,16 +76,18 @@ impl fmt::Display for Trigger {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum Place {
-    /// The node of the event.
+    /// The node of the event. Events of nodes outside the fault's `group` do not count.
     Node,
     /// The other end of the event's message; without one, any other node.
     Peer,
-    /// The links between these two, in the direction of the fault as the node sees it.
+    /// The links between the event's node and its peer, in the direction of the fault as the node
+    /// sees it. Only for partitions and packet faults.
     Link,
-    /// The nodes of an earlier fault. Those of a cut are its smaller side.
+    /// The nodes of the earlier fault with this id. For a partition, that is its smaller side.
     SameAs(FaultId),
-    /// Nodes that an earlier fault spared. The fault's targets choose among them.
+    /// Nodes that the earlier fault with this id spared. `targets` chooses among them.
     OtherThan(FaultId),
 }
 

@@ -7,28 +7,36 @@ use crate::NodeId;
 /// Largest length of a [`shape`] in bytes.
 const SHAPE_BYTES_MAX: usize = 160;
 
-/// Kind of an [`Observation`].
+/// Kind of event at a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub enum Action {
     /// The node takes a role: `leader`, `candidate` or `follower`.
     Becomes,
     /// The node is ready after a start, or goes on after a pause.
     Starts,
-    /// The node reports a coverage mark.
+    /// The node reports a coverage mark. Only Tribunal's own nodes do that.
     Reaches,
-    /// An operation at the node ends, such as `write ok` or `read info timeout`.
+    /// An operation at the node ends, such as `write ok` or `read info timeout`. A client's error
+    /// text is a further event, `error TEXT`.
     Answers,
-    /// The node sends something to another.
+    /// The node sends a message, in the clusters `sim` and `process`. The text is its label, such
+    /// as `vote yes`, or Maelstrom's `type`. Over TCP it is `connection`, or `data` after 500 ms of
+    /// silence.
     Sends,
-    /// The node receives a message of another.
+    /// The node receives a message, in the simulator. The text is the message's label.
     Receives,
-    /// The node has synced a file.
+    /// The node has synced a file. The text is its path in the data directory, or empty in the
+    /// simulator. An unmodified program needs the cluster `namespace`, or `docker` with `--option
+    /// disk-faults=on`.
     Syncs,
-    /// The node renames a file.
+    /// An unmodified program renames a file, in the same live clusters as for `syncs`. The text is
+    /// the new path.
     Renames,
-    /// The node prints a line.
+    /// A pod, or a live node that Tribunal started, prints a line on standard output or error.
+    /// Secrets are masked.
     Prints,
 }
 

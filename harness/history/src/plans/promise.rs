@@ -83,7 +83,7 @@ fn promise_names() -> String {
 
 impl Promise {
     /// All promises without a time limit.
-    const NAMED: [Promise; 24] = [
+    pub(crate) const NAMED: [Promise; 24] = [
         Promise::Linearizable,
         Promise::Sequential,
         Promise::Causal,

@@ -179,6 +179,16 @@ fn require_known(source: &Source<'_>, table: &DeTable<'_>, known: &[&str]) -> Re
     Err(source.at(&key.span(), suggest::unknown("key", key.get_ref(), known)))
 }
 
+/// Keys that `[[matrix]]` or `[defaults]` accepts.
+pub fn campaign_keys(is_matrix: bool) -> Vec<&'static str> {
+    let mut known: Vec<&str> = DIMENSIONS.iter().map(|(key, _)| *key).collect();
+    known.extend(is_matrix.then_some(BUGS));
+    known.extend(SETTINGS.iter().copied());
+    known.push(THRESHOLDS);
+    known.extend(keys::OF_JEPSEN.map(|(theirs, _)| theirs));
+    known
+}
+
 /// Reads the table of the defaults or of one matrix.
 fn entry(
     source: &Source<'_>,
@@ -189,12 +199,7 @@ fn entry(
     let expected = if is_matrix { "[[matrix]]" } else { "[defaults]" };
     let table = value.get_ref().as_table();
     let table = table.ok_or_else(|| source.wrong_kind(value, name, expected))?;
-    let mut known: Vec<&str> = DIMENSIONS.iter().map(|(key, _)| *key).collect();
-    known.extend(is_matrix.then_some(BUGS));
-    known.extend(SETTINGS.iter().copied());
-    known.push(THRESHOLDS);
-    known.extend(keys::OF_JEPSEN.map(|(theirs, _)| theirs));
-    require_known(source, table, &known)?;
+    require_known(source, table, &campaign_keys(is_matrix))?;
     let mut entry = Entry { line: source.line(&value.span()), ..Entry::default() };
     for (key, _) in DIMENSIONS {
         if let Some(value) = table.get(key) {

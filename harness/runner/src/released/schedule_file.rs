@@ -12,33 +12,57 @@ use crate::failure::{Failure, usage};
 /// Content of `schedule.json`, and of a file for `--schedule`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct WrittenSchedule {
+    /// Path of the JSON Schema, for editors. Tribunal ignores it.
+    #[serde(rename = "$schema", skip_serializing)]
+    _schema: Option<String>,
+    /// Version of the format, which is 1.
     tribunal_schedule: u32,
+    /// The faults, ordered by id.
     faults: Vec<WrittenFault>,
 }
 
+/// One fault of a schedule.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct WrittenFault {
+    /// Number of the fault, unique in the schedule.
     id: FaultId,
+    /// Name of a `[[fault]]` in `system.toml`. It replaces `family` and `kind`.
     #[serde(skip_serializing_if = "Option::is_none")]
     own: Option<String>,
+    /// Family of the fault, which must fit its kind. Required without `own`.
     family: Option<FaultFamily>,
+    /// Effect of the fault. Required without `own`.
     kind: Option<PlannedKind>,
+    /// Nodes or links that get the fault. Required, unless `place` or the own fault gives them.
+    /// `faults.jsonl` records the actual targets.
     targets: Option<Targets>,
+    /// Group in `system.toml` from which the targets are chosen.
     #[serde(skip_serializing_if = "Option::is_none")]
     group: Option<String>,
+    /// Name of the only `[[process]]` of each target that is killed or paused.
     #[serde(skip_serializing_if = "Option::is_none")]
     process: Option<String>,
+    /// Takes the targets from the fault's event, or from an earlier fault.
     #[serde(skip_serializing_if = "Option::is_none")]
     place: Option<Place>,
+    /// Start of the fault.
     at: At,
+    /// Event that starts the fault. Events count from `at` to the end of the load.
     #[serde(skip_serializing_if = "Option::is_none")]
     on: Option<Trigger>,
+    /// Duration. Without it, the fault stays until everything is healed.
     #[serde(skip_serializing_if = "Option::is_none")]
     lasts: Option<Nanos>,
+    /// Event that heals the fault, if it comes after the installation and before the end of
+    /// `lasts`.
     #[serde(skip_serializing_if = "Option::is_none")]
     until: Option<Trigger>,
+    /// With `true`, the fault is installed even if it leaves no majority together with other
+    /// faults.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     overlaps: bool,
 }
@@ -84,7 +108,7 @@ impl WrittenSchedule {
             }
         };
         let faults = faults.into_iter().flat_map(FaultSpec::to_released).map(write).collect();
-        WrittenSchedule { tribunal_schedule, faults }
+        WrittenSchedule { _schema: None, tribunal_schedule, faults }
     }
 
     /// The faults, if none leaves a field to its system.

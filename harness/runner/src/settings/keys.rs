@@ -151,7 +151,7 @@ pub(super) static KEYS: [Key; 46] = [
         "Hosts of --cluster ssh, one for each node, as a,user@b,c=10.0.0.5 (its address for peers)",
     ),
     of_run("hosts-file", Kind::File, |it| Field::Text(&mut it.sites.hosts_file))
-        .help("File with one such host on each line"),
+        .help("File with the hosts of --cluster ssh, one on each line"),
     of_run("ssh-config", Kind::File, |it| Field::Text(&mut it.sites.ssh_config))
         .help("Configuration of `ssh`")
         .default_note("~/.ssh/config"),
@@ -167,7 +167,7 @@ pub(super) static KEYS: [Key; 46] = [
         .help("Labels of pods that run already, as app=etcd")
         .default_note("the run creates pods"),
     of_run("container", Kind::Name, |it| Field::Text(&mut it.sites.container))
-        .help("Container of the system in these pods"),
+        .help("Container of the system in the pods of --selector"),
     of_run("agent-image", Kind::Name, |it| Field::Text(&mut it.sites.agent_image))
         .value_name("IMAGE")
         .help("Image with this version of tribunal"),
@@ -188,7 +188,7 @@ pub(super) static KEYS: [Key; 46] = [
         .default("16MiB"),
     of_result("keep-failed-data", Kind::Name, |it| Field::Text(&mut it.keep_failed_data))
         .value_name("SIZE|all")
-        .help("The same for every other run")
+        .help("Remove the nodes' data from a run that did not pass if it is larger than this")
         .default("1GiB")
         .default_note("or --keep-data if that is larger"),
     of_result("window", Kind::Number, |it| Field::Count(&mut it.window))
@@ -220,7 +220,7 @@ pub(super) static KEYS: [Key; 46] = [
 ];
 
 /// Other names of keys, which are those of campaign files.
-const PLURALS: [(&str, &str); 3] =
+pub const PLURALS: [(&str, &str); 3] =
     [("bugs", "bug"), ("options", "option"), ("thresholds", "threshold")];
 
 /// Jepsen's names of keys, each with ours.

@@ -1,10 +1,10 @@
 //! The `[[claim]]` tables of `system.toml`.
 
-use toml::Spanned;
 use tribunal_history::{ClaimLevel, DiskFault, FaultAim, FaultFamily, Promise};
 
 use super::file::{self, SystemFile};
 use super::problem::{FolderError, Source};
+use super::spanned::Spanned;
 
 /// Faults that a system without `[[claim]]` is expected to survive.
 const USUAL_FAULTS: &[FaultFamily] = &[

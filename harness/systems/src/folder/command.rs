@@ -3,7 +3,6 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use toml::Spanned;
 use tribunal_cluster::commands::{CommandFn, NodeCommand};
 use tribunal_history::{Nanos, Plan};
 
@@ -12,6 +11,7 @@ use super::description::{Description, Place, Reader, Ready};
 use super::file::Text;
 use super::node_spec::{program, secrets};
 use super::problem::FolderError;
+use super::spanned::Spanned;
 use super::template::{Placeholder, Template, Values};
 
 /// Default time limit of a command.

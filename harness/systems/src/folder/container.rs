@@ -5,7 +5,6 @@ use std::io::Read;
 use std::path::{Component, Path, PathBuf};
 
 use serde::Deserialize;
-use toml::Spanned;
 use tribunal_cluster::container::{
     ContainerSettings, NodeContainer, ParseLimit, is_host_name, parse_cpus, parse_memory,
     parse_pids,
@@ -17,6 +16,7 @@ use super::description::{Place, Reader};
 use super::example_context::example_context;
 use super::file::{OptionValue, Text};
 use super::problem::FolderError;
+use super::spanned::Spanned;
 use super::template::{Placeholder, Template, Values};
 
 /// Default time limit for a start. Images often set up a database at their first.
@@ -25,24 +25,43 @@ pub(super) const START_TIMEOUT: Nanos = Nanos::from_secs(120);
 /// Number of bytes of a secret file that are masked.
 const SECRET_BYTES_MAX: u64 = 64 << 10;
 
-/// Format of the table. See [`ContainerSettings`] for the meanings.
+/// Settings of a group's containers. A system with this table needs `--cluster docker`.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct ContainerTable {
+    /// User of the processes. The default is the image's user.
     user: Option<String>,
+    /// Working directory. The default is the image's directory.
     workdir: Option<Text>,
+    /// Host name. The default is the node's name.
     hostname: Option<Text>,
+    /// Further names of the node, in `/etc/hosts` of all nodes. There is no DNS for them. If
+    /// several nodes share a name, most programs use the first.
     hosts: Vec<Text>,
+    /// Folders that begin each run with the image's content. They outlast kills, as all files of a
+    /// container do.
     volumes: Vec<Text>,
+    /// Folders in memory, which are empty at each start.
     tmpfs: Vec<Text>,
+    /// For each path in the container, a file or folder to copy there with its owner and mode,
+    /// relative to `system.toml`. At most 64 MiB for a node. The originals never change.
     copy: BTreeMap<String, Text>,
-    /// As `copy`, and the content is masked.
+    /// Works like `copy`, and Tribunal also masks the content in what it records.
     secrets: BTreeMap<String, Text>,
+    /// For each path in the container, its content. Here and in host names you can use `{node}`,
+    /// `{index}`, `{group…}`, `{option.…}` and `{env.…}`.
     texts: BTreeMap<String, Text>,
+    /// Memory limit, such as `"2GiB"`, unless `--option container-memory` is given. The default is
+    /// 1 GiB.
     memory: Option<Spanned<OptionValue>>,
+    /// Processor limit, such as `"0.5"`, unless `--option container-cpus` is given.
     cpus: Option<Spanned<OptionValue>>,
+    /// Limit of processes and threads, unless `--option container-pids` is given.
     pids: Option<Spanned<OptionValue>>,
+    /// Size of `/dev/shm`, such as `"256MiB"`.
     shm: Option<Spanned<OptionValue>>,
+    /// Soft and hard resource limits by name, such as `{ nofile = [1024, 4096] }`.
     ulimits: BTreeMap<String, Spanned<Vec<i64>>>,
 }
 

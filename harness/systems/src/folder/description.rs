@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
-use toml::Spanned;
 use tribunal_cluster::{ExistingNodes, SystemPorts};
 use tribunal_history::{Nanos, UserMix};
 use tribunal_nodes::NodeCount;
@@ -14,6 +13,7 @@ use super::command::Command;
 use super::file::{self, On, SystemFile};
 use super::groups::{self, Group};
 use super::problem::{FolderError, Source};
+use super::spanned::Spanned;
 use super::steps::Step;
 use super::template::{Names, NodeList, Placeholder, Template};
 use crate::SystemTimes;

@@ -19,6 +19,7 @@ mod problem;
 mod processes;
 mod ranges;
 mod ready;
+mod spanned;
 mod steps;
 mod template;
 mod times;
@@ -140,6 +141,13 @@ fn digest(folder: &Path) -> Digest {
         }
     }
     Digest::of(&all)
+}
+
+/// JSON Schema of `system.toml`.
+#[cfg(feature = "schema")]
+#[doc(hidden)]
+pub fn system_schema(generator: schemars::SchemaGenerator) -> schemars::Schema {
+    generator.into_root_schema_for::<file::SystemFile>()
 }
 
 #[cfg(test)]

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use toml::Spanned;
 use tribunal_history::Nanos;
 
 use super::description::{Place, Process, Reader, Ready};
 use super::file;
 use super::groups::are_named;
 use super::problem::FolderError;
+use super::spanned::Spanned;
 use super::template::Template;
 
 /// Default time limit for starting the nodes.

@@ -10,6 +10,8 @@ use super::problem::{FolderError, Source};
 /// A range as the file has it.
 #[derive(Debug, Deserialize)]
 #[serde(untagged, expecting = "expected \"MIN..MAX\", or a list of texts and whole numbers")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", schemars(inline))]
 pub(super) enum WrittenRange {
     Numbers(String),
     Values(Vec<OptionValue>),

@@ -8,48 +8,70 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use serde::Deserialize;
-use toml::Spanned;
 use tribunal_cluster::commands::Moment;
 
 use super::command::Command;
 use super::description::{Place, Reader};
 use super::file::{On, SystemFile, Text};
 use super::problem::FolderError;
+use super::spanned::Spanned;
 
 /// Largest number of steps in a file.
 const STEPS_MAX: usize = 100;
 /// Exit statuses that can mean a violation. Programs that crash end with 1, 2, 101 or more.
 const VIOLATIONS: RangeInclusive<i64> = 3..=99;
 
-/// Format of `[[step]]`.
+/// Command that runs at a fixed point of each run.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct StepTable {
+    /// Name of the step in messages.
     name: Text,
+    /// Point of the run at which the command runs.
     when: When,
+    /// Group, or list of groups, for each of which the step runs. The default is the whole cluster.
     group: Option<Spanned<GroupNames>>,
+    /// Nodes on which the command runs. The default depends on `when`.
     on: Option<On>,
+    /// Program and arguments, without a shell. They have the same placeholders as a process.
     run: Spanned<Vec<Text>>,
+    /// Further environment variables.
     #[serde(default)]
     env: BTreeMap<String, Text>,
+    /// Time limit on each node; `"60s"` by default, at most `"10m"`.
     within: Option<Text>,
+    /// Runs the command where the clients run, instead of at the node.
     #[serde(default)]
     outside: bool,
+    /// Exit status, from 3 to 99, with which a `check` step reports a violation.
+    #[cfg_attr(feature = "schema", schemars(range(min = 3, max = 99)))]
     violation: Option<Spanned<i64>>,
+    /// Name of a file in which the run keeps the command's standard output.
     save: Option<Text>,
 }
 
+/// Point of a run at which a step runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 enum When {
+    /// Before a node's first start, after its files are written, and again after a fault has wiped
+    /// its data. By default on all nodes.
     BeforeStart,
+    /// Once, when the step's group is ready; without `group`, when all groups are. Clients wait for
+    /// the step. By default on the first node.
     Ready,
+    /// After the final reads, while the nodes still run. By default on the first node.
     Check,
+    /// After the checks. By default on all nodes.
     AfterRun,
 }
 
 #[derive(Debug, Deserialize)]
 #[serde(untagged, expecting = "`group` is a name, or a list of names")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", schemars(inline))]
 enum GroupNames {
     One(String),
     Many(Vec<String>),

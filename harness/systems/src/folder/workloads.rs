@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
-use toml::Spanned;
 use tribunal_history::{Object, UserMix};
 
 use super::description::{Place, Reader};
 use super::file::{self, Model, SystemFile};
 use super::problem::FolderError;
+use super::spanned::Spanned;
 use super::template::Template;
 use crate::OwnProgram;
 

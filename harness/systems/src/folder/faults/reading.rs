@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use toml::Spanned;
 use tribunal_cluster::own_faults::NodeFate;
 use tribunal_history::{FaultFamily, Nanos, OwnFault, PlannedKind, Targets};
 
@@ -12,6 +11,7 @@ use crate::folder::command::Command;
 use crate::folder::description::{Description, Place, Reader};
 use crate::folder::file::{OptionValue, Text};
 use crate::folder::problem::FolderError;
+use crate::folder::spanned::Spanned;
 use crate::folder::template::{Placeholder, Template};
 
 /// Maximum number of own faults of a system.
@@ -21,24 +21,44 @@ const WITHIN: Nanos = Nanos::from_secs(30);
 
 type Words = Option<Spanned<Vec<Text>>>;
 
-/// Table `[[fault]]`.
+/// Fault of your own. Its commands run once for each target, without a shell. Their placeholders
+/// describe the target, and a list names the other nodes.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(in crate::folder) struct FaultTable {
+    /// Name in `--nemesis`, campaigns, schedules, claims and reports. It must differ from the
+    /// built-in nemeses.
     pub(in crate::folder) name: Text,
+    /// The only group that gets the fault.
     group: Option<Text>,
+    /// Nodes that get the fault; `one` by default. `each` takes one node after the other, with
+    /// enough faults for all. `--nemesis NAME:leader` overrides this key.
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = OwnFault::TARGETS.map(|it| it.0))))]
     target: Option<Text>,
+    /// Effect on the target; `runs` by default.
     #[serde(default)]
     node: NodeFate,
+    /// Command that begins the fault. Required if `node` is `runs` or `leaves`.
     start: Words,
+    /// Command that ends the fault.
     heal: Words,
+    /// Command that runs when the restarted target is ready.
     when_ready: Words,
+    /// Environment variables of the commands.
     #[serde(default)]
     env: BTreeMap<String, Text>,
+    /// Time limit of each command; `"30s"` by default, at most `"10m"`.
     within: Option<Text>,
+    /// By default (`true`) the commands run where the clients do, in your folder. With `false` they
+    /// run at the target, so its partitions and kills also hit them.
     outside: Option<bool>,
+    /// Deletes the target's data, if `node` is `stops` or `leaves`. Files with `once` are written
+    /// again, and the `before-start` steps run again.
     #[serde(default)]
     wipe: bool,
+    /// Other values of `[options]` for the target's processes and files. They may contain
+    /// `{option.NAME}`. Clients and commands keep the values of the run.
     options: Option<Spanned<BTreeMap<String, OptionValue>>>,
 }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use toml::Spanned;
 use tribunal_cluster::SystemPorts;
 use tribunal_history::NodeId;
 use tribunal_nodes::NodeCount;
@@ -13,6 +12,7 @@ use crate::folder::container;
 use crate::folder::description::{Description, NODES_MAX, Reader};
 use crate::folder::file::{self, SystemFile, Text};
 use crate::folder::problem::FolderError;
+use crate::folder::spanned::Spanned;
 
 /// Longest name of a group or a process.
 const NAME_MAX: usize = 40;
