@@ -84,7 +84,9 @@ fn prose(text: &str) -> String {
             false => word.to_owned(),
         }
     };
-    text.split_whitespace().map(word).collect::<Vec<_>>().join(" ")
+    // These flags form one word with their value.
+    let text = text.replace("--cluster ", "--cluster\0").replace("--option ", "--option\0");
+    text.split_whitespace().map(word).collect::<Vec<_>>().join(" ").replace('\0', " ")
 }
 
 /// Help text with a capital letter and a full stop, and its default as a further sentence.
