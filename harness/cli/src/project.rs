@@ -82,7 +82,7 @@ fn applied(
         let Some(profile) = profile else { return Ok(settings.clone()) };
         return Err(usage(
             format!("--profile {profile}: there is no tribunal.toml in this folder or above"),
-            "write one (see docs/project-file.md), or name it with --project FILE",
+            "write one (see `tribunal help project-file`), or name it with --project FILE",
         ));
     };
     let file = ProjectFile::read(&path)?;

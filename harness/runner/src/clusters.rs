@@ -105,7 +105,7 @@ pub const CLUSTERS: &[ClusterKind] = &[
         options: LIMIT_OPTIONS,
         check: |options| match Limits::read(options) {
             Ok(_) => Ok(()),
-            Err(error) => Err(usage(error.to_string(), "see docs/docker.md")),
+            Err(error) => Err(usage(error.to_string(), "see `tribunal help docker`")),
         },
         medium: |_plan, _system| Medium::Packets,
         starts_processes: false,
@@ -135,7 +135,7 @@ pub const CLUSTERS: &[ClusterKind] = &[
         options: SIM_OPTIONS,
         check: |options| match Conditions::read(options) {
             Ok(_) => Ok(()),
-            Err(error) => Err(usage(error.to_string(), "see docs/simulator.md")),
+            Err(error) => Err(usage(error.to_string(), "see `tribunal help simulator`")),
         },
         medium: simulated_medium,
         starts_processes: false,
@@ -239,7 +239,11 @@ impl ClusterKind {
             let reason = format!("system '{system_name}' cannot run in containers: {reason}");
             return Some((
                 reason,
-                if needs_containers { "see docs/compose.md" } else { "use --cluster process" },
+                if needs_containers {
+                    "see `tribunal help compose`"
+                } else {
+                    "use --cluster process"
+                },
             ));
         }
         if self.has_pods() && system.programs().and_then(Foreign::existing).is_some() {

@@ -101,6 +101,7 @@ pub(crate) fn continue_regression(
     let made = runs.made;
     let (status, mut sentence) = match (&failed, runs.lack(policy(left))) {
         (Some((_, line)), _) => early_end(line, made),
+        (None, None) if made == 1 => (Status::Valid, "passed: no violation in 1 run".into()),
         (None, None) => (Status::Valid, format!("passed: no violation in {made} runs")),
         _ if counter.is_interrupted() => (Status::Interrupted, "was interrupted".to_owned()),
         (None, Some(lack)) => (Status::Unknown, format!("has no result after {made} runs: {lack}")),

@@ -177,7 +177,7 @@ impl Test {
             Settings { system, maelstrom, sites, options, bug, plan, ..Settings::default() };
         let retested = outside_runtime(|| run_regression(&self.context, &settings))?;
         let Retested { status, failed, mut sentence, .. } = retested.ok_or_else(|| {
-            usage(format!("{name} is not a regression test"), "see docs/shrink.md")
+            usage(format!("{name} is not a regression test"), "see `tribunal help shrink`")
         })?;
         if let Some((done, line)) = failed {
             sentence = format!("{sentence}\n{}", Run::new(done, line)?);

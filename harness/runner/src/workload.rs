@@ -157,7 +157,7 @@ impl OwnWorkload {
         let claim = system.claim_about(name);
         if claim.rungs.is_empty() || !self.info.can_judge(&claim) {
             let message = format!("no checker decides whether workload '{name}' keeps the claim");
-            return Err(usage(message, "choose other promises; see docs/claims.md"));
+            return Err(usage(message, "choose other promises; see `tribunal help claims`"));
         }
         Ok(self.info)
     }

@@ -27,7 +27,7 @@ use crate::project::ProjectArgs;
   clusters = [\"sim\"]
 
 Other keys are named like the flags of `run`. Of tribunal.toml, only the thresholds apply.
-See docs/campaigns.md."
+See `tribunal help campaigns`."
 )]
 pub(crate) struct CampaignArgs {
     /// TOML file with the combinations.

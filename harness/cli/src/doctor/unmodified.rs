@@ -8,7 +8,7 @@ use super::Finding;
 pub(super) fn findings() -> (Vec<Finding>, String) {
     let probed = tribunal_namespace::probe(THIS_PROGRAM.as_ref()).map_err(|error| match error {
         ClusterError::Environment { what, remedy } => (what, remedy),
-        other => (other.to_string(), "see docs/namespaces.md".into()),
+        other => (other.to_string(), "see `tribunal help namespaces`".into()),
     });
     let namespaces = finding(
         "namespaces",
@@ -34,7 +34,7 @@ pub(super) fn findings() -> (Vec<Finding>, String) {
     let summary = format!("the namespace cluster {can} run here\nunmodified programs get {faults}");
     let links = probed.ok().map(|it| {
         let lack = it.no_cuts.or(it.no_packets).or(it.no_breaks);
-        let lack = lack.map(|what| (what, "see docs/namespaces.md".into()));
+        let lack = lack.map(|what| (what, "see `tribunal help namespaces`".into()));
         finding("links in namespaces", "--cluster namespace skips these faults of links", lack)
     });
     ([namespaces].into_iter().chain(links).chain([tracer, fuse]).collect::<Vec<_>>(), summary)

@@ -15,7 +15,7 @@ use crate::run::RunArgs;
   tribunal job kubernetes nightly.toml --image IMAGE > nightly.yaml
   tribunal job slurm nightly.toml > nightly.sh
   tribunal job run --context lab --namespace faults --agent-image IMAGE",
-    after_help = "See docs/campaigns.md and docs/kubernetes.md."
+    after_help = "See `tribunal help campaigns` and `tribunal help kubernetes`."
 )]
 pub(crate) struct JobArgs {
     /// Kind of job.
@@ -45,7 +45,7 @@ pub(crate) enum JobKind {
     /// Print a script that submits the shards of a campaign as an array, and merges them.
     Slurm(NightlyArgs),
     /// Perform `run --cluster kubernetes` in a Job, and bring its store back.
-    #[command(before_help = None::<&str>, after_help = "See docs/kubernetes.md.")]
+    #[command(before_help = None::<&str>, after_help = "See `tribunal help kubernetes`.")]
     #[command(mut_args(without_refused))]
     Run {
         /// Image with tribunal, kubectl and what the clients need [default: --agent-image]

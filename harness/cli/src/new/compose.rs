@@ -86,7 +86,7 @@ impl Translation {
     /// Text of `system.toml`.
     pub(super) fn to_toml(&self, name: &str) -> String {
         let mut text = format!(
-            "# System under test for Tribunal. See docs/compose.md and docs/own-system.md.\n\
+            "# System under test. See `tribunal help compose` and `tribunal help own-system`.\n\
              name = \"{name}\"\ncluster = \"docker\"\n\n\
              # Operations that the client can perform; see `tribunal list workloads`.\n\
              workloads = [\"register\"]\n\n"

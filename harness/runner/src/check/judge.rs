@@ -176,9 +176,11 @@ impl Judge<'_> {
             None => self.against_model(subject, earlier, budget, warnings)?,
         };
         match found.iter().find(|finding| finding.anomaly == Finding::BROKEN) {
-            Some(it) => {
-                Err(Failure::new(Status::Harness, &it.summary, "see docs/own-operations.md"))
-            }
+            Some(it) => Err(Failure::new(
+                Status::Harness,
+                &it.summary,
+                "see `tribunal help own-operations`",
+            )),
             None => Ok((name, [absent, found].concat())),
         }
     }

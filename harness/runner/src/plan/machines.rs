@@ -92,8 +92,9 @@ impl PreparedTest {
     fn disk_options(&self) -> Result<DiskOptions, Failure> {
         let mut options = DiskOptions::default();
         if let Some(name) = self.disk_option("crash-model") {
-            let refuse =
-                |reason| usage(format!("--option crash-model: {reason}"), "see docs/disks.md");
+            let refuse = |reason| {
+                usage(format!("--option crash-model: {reason}"), "see `tribunal help disks`")
+            };
             options.model = name.parse().map_err(refuse)?;
         }
         if let Some(text) = self.disk_option("disk-mb") {

@@ -155,7 +155,8 @@ impl PreparedTest {
         let options = run_options(self, !self.system.is_in_process());
         let mut dry = tribunal_engine::dry_run_with(options, self.test(), count);
         dry.record.set_test(self.test().clone());
-        let failed = |error| Failure::new(Status::Harness, error, "see docs/own-operations.md");
+        let failed =
+            |error| Failure::new(Status::Harness, error, "see `tribunal help own-operations`");
         let error = dry.summary.harness_error.filter(|_| self.own_workload().is_some());
         error.map_or(Ok(dry.record.history), |error| Err(failed(error)))
     }

@@ -49,8 +49,9 @@ impl Regression {
     /// If the file is damaged, or of another version.
     pub(crate) fn read(path: &Path, text: &str) -> Result<Option<Regression>, Failure> {
         let parsed = text.contains("\"tribunal_regression\"").then(|| parse(text)).transpose();
-        parsed
-            .map_err(|why| usage(format!("--plan {}: {why}", path.display()), "see docs/shrink.md"))
+        parsed.map_err(|why| {
+            usage(format!("--plan {}: {why}", path.display()), "see `tribunal help shrink`")
+        })
     }
 
     /// Checks that these options, each `NAME=VALUE`, include those that the file leaves out.

@@ -102,7 +102,7 @@ pub(super) fn schedule(
     }
     require_marks(&plan.schedule, system)?;
     validate(&plan.schedule, plan.nodes).map_err(|error| {
-        usage(format!("the schedule cannot be run: {error}"), "see docs/sequences.md")
+        usage(format!("the schedule cannot be run: {error}"), "see `tribunal help sequences`")
     })?;
     require_harmed(&plan.schedule, &fitting.test.topology(plan.nodes))?;
     Ok(fitting)

@@ -20,7 +20,7 @@ use crate::system::SystemUnderTest;
 use crate::workload::of_generator;
 
 /// Advice for errors in `[[workload]]`.
-const WORKLOAD_HELP: &str = "see docs/own-system.md and `tribunal list models`";
+const WORKLOAD_HELP: &str = "see `tribunal help own-system` and `tribunal list models`";
 
 /// Workloads that some systems serve in a form of their own, each with the name of that form.
 const OWN_FORMS: [(&str, &str); 5] = [
@@ -218,7 +218,10 @@ pub(crate) fn load(folder: &str) -> Result<&'static System, Failure> {
             let message = format!(
                 "{folder}/system.toml: no checker decides whether workload '{name}' keeps the claim"
             );
-            return Err(usage(message, "choose other promises in [[claim]]; see docs/claims.md"));
+            return Err(usage(
+                message,
+                "choose other promises in [[claim]]; see `tribunal help claims`",
+            ));
         }
     }
     Ok(system)

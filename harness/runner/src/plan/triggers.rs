@@ -35,7 +35,7 @@ impl PreparedTest {
                 .or_else(|| of("until", &fault.until));
             if let Some(flaw) = flaw {
                 let message = format!("the schedule cannot be run: fault {}: {flaw}", fault.id);
-                return Err(usage(message, "see docs/sequences.md"));
+                return Err(usage(message, "see `tribunal help sequences`"));
             }
         }
         Ok(())

@@ -127,7 +127,7 @@ impl WrittenSchedule {
             let id = written.id;
             faults.push(written.read(names, test).map_err(|reason| {
                 let message = format!("the schedule cannot be run: fault {id}: {reason}");
-                usage(message, format!("see docs/results.md; {names}"))
+                usage(message, format!("see `tribunal help sequences`; {names}"))
             })?);
         }
         for pair in faults.windows(2).filter(|it| is_of_both_clocks(&it[0], &it[1])) {

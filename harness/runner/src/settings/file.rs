@@ -46,7 +46,7 @@ impl<'a> Source<'a> {
         let mut source = Source { path, has_folders: false, format, line_ends };
         let table = DeTable::parse(text).map(Spanned::into_inner).map_err(|error| {
             let page = if format == Format::Project { "project-file" } else { "campaigns" };
-            let help = format!("write the file in TOML; see docs/{page}.md");
+            let help = format!("write the file in TOML; see `tribunal help {page}`");
             source.at(&error.span().unwrap_or(0..0), usage(error.message(), help))
         })?;
         let profiles = table.get("profile").and_then(|it| it.get_ref().as_table());

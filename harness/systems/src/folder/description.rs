@@ -133,7 +133,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
     let source = Source { path, text };
     let file: SystemFile = toml::from_str(text).map_err(|error| {
         let at = error.span().unwrap_or(0..0);
-        source.error(at, error.message(), "see docs/own-system.md")
+        source.error(at, error.message(), "see `tribunal help own-system`")
     })?;
     let options = file.options.iter().map(|(name, value)| (name.clone(), value.to_text()));
     let options: Vec<(String, String)> = options.collect();
@@ -248,8 +248,8 @@ impl Reader<'_> {
             let word = unknown.0;
             let message = format!("unknown placeholder {word}");
             let help = match groups::are_named(self.names.groups) {
-                true => "a port of another group is {first.GROUP.PORT}; see docs/groups.md",
-                false => "see docs/own-system.md; write {{ for a brace",
+                true => "a port of another group is {first.GROUP.PORT}; see `tribunal help groups`",
+                false => "see `tribunal help own-system`; write {{ for a brace",
             };
             self.source.error_at_word(text.span(), &word, message, help)
         })?;

@@ -74,7 +74,7 @@ pub(super) struct SystemFile {
     /// Workloads of your own.
     #[serde(default, rename = "workload")]
     pub(super) own_workloads: Vec<Spanned<OwnWorkload>>,
-    /// Levels of the claim, strongest first. Without any, the system must be linearizable under
+    /// Levels of the claim. Without any, the system must be linearizable under
     /// `partition`, `client`, `kill`, `pause`, `clock`, `power`, `packet`, `disk`, and those of its
     /// own faults that lose no data.
     #[serde(default, rename = "claim")]

@@ -12,7 +12,7 @@ use super::spanned::Spanned;
 use super::template::Template;
 use crate::OwnProgram;
 
-const HELP: &str = "see docs/own-operations.md";
+const HELP: &str = "see `tribunal help own-operations`";
 
 /// Commands of a workload that has at least one. The others are empty.
 #[derive(Clone, Debug)]

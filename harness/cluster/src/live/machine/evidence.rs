@@ -67,7 +67,7 @@ pub(in crate::live) fn unfollowed_calls(machines: &[Arc<Machine>]) -> Option<Che
         passed: Some(false),
         figure: calls.join("; "),
         remedy: "configure the program without these calls, or for a full disk raise --option \
-                 disk-mb; see docs/clocks.md and docs/disks.md"
+                 disk-mb; see `tribunal help clocks` and `tribunal help disks`"
             .into(),
         shared: false,
     })
