@@ -300,7 +300,7 @@ fn a_tag_of_another_version_is_not_released() {
 }
 
 #[test]
-fn a_program_that_needs_a_newer_glibc_or_another_library_is_not_released() {
+fn a_release_refuses_newer_glibc_and_other_libraries() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let platform = |library: &str, version: &str| {
         // Links a program against a stub of the library, whose only function has that version.
