@@ -7,7 +7,10 @@ use crate::output;
 
 /// Flags of `schema`.
 #[derive(Debug, Args)]
-#[command(after_help = "`tribunal help editors` shows how to use a schema.")]
+#[command(
+    arg_required_else_help = true,
+    after_help = "`tribunal help editors` shows how to use a schema."
+)]
 pub(crate) struct SchemaArgs {
     /// Kind of file: system (system.toml), project (tribunal.toml), campaign or schedule
     #[arg(value_enum, hide_possible_values = true)]

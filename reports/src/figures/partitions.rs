@@ -10,6 +10,8 @@ use crate::text::{counted, thousands};
 
 /// Maximum number of sides in the table.
 const ROWS_MAX: usize = 16;
+/// Number of operations from which a side that served none counts as unavailable.
+const UNSERVED_MIN: u64 = 5;
 /// Anomalies that concern time and not the data.
 const ABOUT_TIME: [&str; 7] = [
     "blocked",
@@ -46,6 +48,8 @@ pub(crate) struct Partitions {
     pub(crate) rows: Vec<SideRow>,
     /// Number of sides that have no row.
     pub(crate) omitted: usize,
+    /// First partition in which a side served nothing. Its clients wait, so totals can hide it.
+    unserved: Option<String>,
 }
 
 /// Totals of a run; all zero if no partition was in force. O(n log n + partitions × operations
@@ -163,6 +167,9 @@ impl Partitions {
             None => (&mut self.totals.other, "all nodes"),
         };
         totals.add(served);
+        if served.ok == 0 && served.invoked >= UNSERVED_MIN {
+            self.unserved.get_or_insert_with(|| cut.name.clone());
+        }
         if self.rows.len() == ROWS_MAX {
             self.omitted += 1;
             return;
@@ -213,10 +220,16 @@ impl Partitions {
             (_, 0) => "; no read was stale".to_owned(),
             _ => format!("; stale reads: {}", stale_words(during)),
         };
+        let but = |name| format!(", but nothing on a side of {name}");
+        let (given_up, but) = match (GivenUp::of(totals), &self.unserved) {
+            (GivenUp::Neither, Some(name)) => (GivenUp::Availability, but(name)),
+            (GivenUp::Consistency, Some(name)) => (GivenUp::Both, but(name)),
+            (given_up, _) => (given_up, String::new()),
+        };
         Some(format!(
-            "During {} the system gave up {}: it served {}{stale}.",
+            "During {} the system gave up {}: it served {}{but}{stale}.",
             counted(totals.partitions, "partition", "partitions"),
-            GivenUp::of(totals).words(),
+            given_up.words(),
             shares.join(", ")
         ))
     }
@@ -257,6 +270,15 @@ mod tests {
         let served = Served { invoked: 9, ok: 9, reads: 5, ..Served::default() };
         assert!(sentence(served, served, false).unwrap().ends_with("no read was stale."));
         assert!(sentence(served, served, true).unwrap().ends_with("100 % on the majority."));
+    }
+
+    #[test]
+    fn totals_do_not_hide_a_side_that_served_nothing() {
+        let majority = Served { invoked: 100, ok: 80, ..Served::default() };
+        let totals = PartitionTotals { partitions: 3, majority, ..PartitionTotals::default() };
+        let unserved = Some("partition #2".into());
+        let text = Partitions { totals, unserved, ..Partitions::default() }.sentence().unwrap();
+        assert!(text.contains("gave up availability") && text.ends_with("side of partition #2."));
     }
 
     #[test]

@@ -21,6 +21,8 @@ use crate::violation::cause::Cause;
 use crate::violation::decisive_pair::{DecisivePair, WitnessRow, decisive_pair};
 use crate::violation::text_counterexample::TextCounterexample;
 
+/// Number of characters that are shown of the end of a long error.
+const ERROR_END: usize = 160;
 /// Maximum number of further violations below the sentence. The table of properties has the rest.
 const OTHER_VIOLATIONS_MAX: usize = 3;
 /// Checkers whose summaries contain measurements. Reports show these summaries for a pass as well.
@@ -205,7 +207,7 @@ impl Summary {
         let defect = trial.findings.iter().find(|it| it.is_defect()).map(|it| it.summary.as_str());
         let error = trial.harness_error.as_deref().or(defect).unwrap_or("the cause is unknown");
         self.sentence = "The harness broke: this says nothing about the system".into();
-        self.paragraph.push(format!("{}.", capitalised(&clean(error, SENTENCE_MAX))));
+        self.paragraph.push(format!("{}.", capitalised(&both_ends(error))));
     }
 
     fn describe_valid(&mut self, trial: &Trial, faults: &[FaultView<'_>]) {
@@ -349,6 +351,16 @@ impl Summary {
     }
 }
 
+/// Error without its middle, if it is too long. It may end with a node's fatal line.
+fn both_ends(error: &str) -> String {
+    let signs: Vec<char> = clean(error, error.len()).chars().collect();
+    if signs.len() <= SENTENCE_MAX + ERROR_END {
+        return String::from_iter(signs);
+    }
+    let end = String::from_iter(&signs[signs.len() - ERROR_END..]);
+    format!("{} {end}", clean(error, SENTENCE_MAX))
+}
+
 /// Finding that reports show first: one with the worst verdict, if possible with a witness.
 pub(crate) fn worst(trial: &Trial) -> Option<&Finding> {
     let verdict = trial.findings.iter().map(|it| it.verdict).max()?;
@@ -426,4 +438,16 @@ fn pair_lines(decisive_pair: &DecisivePair) -> Vec<String> {
     };
     let witness_rows = decisive_pair.a.iter().chain(std::iter::once(&decisive_pair.b));
     witness_rows.map(line).chain(std::iter::once(decisive_pair.explanation.clone())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_error_keeps_its_last_line() {
+        let shown = both_ends(&format!("n1 did not start: {}fatal", "é ".repeat(5_000)));
+        assert!(shown.starts_with("n1 did") && shown.ends_with("fatal") && shown.len() < 2_000);
+        assert_eq!(both_ends("short"), "short");
+    }
 }

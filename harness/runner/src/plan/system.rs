@@ -86,7 +86,8 @@ fn workload(
     }
     if tribunal_workloads::find(&name).is_none() {
         let built_in = WORKLOADS.iter().map(|workload| workload.name);
-        let known: Vec<_> = built_in.chain(names).collect();
+        let own = names.into_iter().filter(|name| tribunal_workloads::find(name).is_none());
+        let known: Vec<_> = built_in.chain(own).collect();
         return Err(suggest::unknown("workload", &name, &known));
     }
     Err(usage(
