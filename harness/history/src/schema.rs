@@ -36,7 +36,9 @@ impl JsonSchema for Promise {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        let named = Promise::NAMED.map(|it| {
+        // Only Tribunal's own nodes report their elections.
+        let is_usable = |it: &Promise| !matches!(it, Promise::OneAtATime | Promise::OnePerEpoch);
+        let named = Promise::NAMED.into_iter().filter(is_usable).map(|it| {
             json_schema!({ "type": "string", "const": it.as_str(), "description": it.meaning() })
         });
         let limited = [(Promise::EndsWithin(10), "s"), (Promise::ListedWithin(1_500), "ms")];
@@ -48,7 +50,7 @@ impl JsonSchema for Promise {
                 "description": it.meaning(),
             })
         });
-        let forms = [&named[..], &limited[..]].concat();
+        let forms: Vec<_> = named.chain(limited).collect();
         json_schema!({ "description": "Guarantee that a system gives.", "oneOf": forms })
     }
 }

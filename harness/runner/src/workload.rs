@@ -14,7 +14,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use tribunal_checkers::{Checker, OwnLinearizable, OwnModel, find_checker};
-use tribunal_history::{Function, Object, Operation, OwnParts, UserMix};
+use tribunal_history::{Function, Object, Operation, OwnParts, Promise, UserMix};
 use tribunal_systems::WorkloadPrograms;
 use tribunal_workloads::{Generator, GeneratorOptions, MixError, WORKLOADS, Workload};
 
@@ -155,7 +155,7 @@ impl OwnWorkload {
             return Err(usage(message, "see `tribunal list systems`"));
         }
         let claim = system.claim_about(name);
-        if claim.rungs.is_empty() || !self.info.can_judge(&claim) {
+        if claim.rungs.is_empty() || !can_judge(system, &self.info) {
             let message = format!("no checker decides whether workload '{name}' keeps the claim");
             return Err(usage(message, "choose other promises; see `tribunal help claims`"));
         }
@@ -203,4 +203,14 @@ pub(crate) fn of_generator(name: &str, mix: &UserMix) -> Result<Workload, MixErr
     let named = |name: &String| find_checker(name).ok_or_else(|| MixError::Model(name.clone()));
     let model = mix.model.as_ref().map(named).transpose()?.map(|it| it.name).or(base.model);
     Ok(Workload { name: name.to_owned().leak(), model, ..base })
+}
+
+/// Whether checkers can decide the system's claim about this workload.
+pub(crate) fn can_judge(system: &dyn SystemUnderTest, workload: &Workload) -> bool {
+    let claim = system.claim_about(workload.name);
+    // These checkers read the nodes' reports of their elections. Other programs send none, and
+    // would always pass.
+    let is_of_leaders = |promise| matches!(promise, Promise::OneAtATime | Promise::OnePerEpoch);
+    let needs_reports = claim.rungs.iter().any(|level| is_of_leaders(level.promise));
+    workload.can_judge(&claim) && !(needs_reports && system.programs().is_some())
 }

@@ -17,6 +17,7 @@ use crate::plan::failure_detectors::has_detectors;
 use crate::settings::keys::default_of;
 use crate::suggest;
 use crate::system::SystemUnderTest;
+use crate::workload::can_judge;
 use crate::workload::of_generator;
 
 /// Advice for errors in `[[workload]]`.
@@ -243,7 +244,7 @@ fn own_workloads(system: &dyn SystemUnderTest) -> Result<Vec<&'static Workload>,
             false => user_workload(name, mix),
         };
         let workload = workload.map_err(|error| failed(error.to_string()))?;
-        match workload.can_judge(&system.claim_about(name)) {
+        match can_judge(system, workload) {
             true => Ok(workload),
             false => Err(failed("no checker decides whether it keeps the claim".into())),
         }
@@ -280,7 +281,7 @@ fn served(system: &dyn SystemUnderTest) -> impl Iterator<Item = &'static Workloa
             false => system.serves(workload.object, workload.functions),
         };
         has_operations
-            && workload.can_judge(&system.claim_about(workload.name))
+            && can_judge(system, workload)
             && (has_detectors(system) || !workload.judges_detectors())
     })
 }

@@ -181,7 +181,7 @@ pub(super) static KEYS: [Key; 46] = [
     ),
     of_result("fail-on", Kind::Names, |it| Field::FailOn(&mut it.fail_on))
         .help("Results that give a nonzero exit code: invalid, unknown, harness")
-        .default_note("all"),
+        .default_note("all three"),
     of_result("keep-data", Kind::Name, |it| Field::Text(&mut it.keep_data))
         .value_name("SIZE|all")
         .help("Remove the nodes' data from a passed run if it is larger than this")

@@ -195,7 +195,7 @@ fn cluster(name: &Spanned<String>, source: Source<'_>) -> Result<String, FolderE
     if ["process", "namespace", "docker", "kubernetes"].contains(&name.get_ref().as_str()) {
         return Ok(name.get_ref().clone());
     }
-    let message = format!("'{}' is no cluster that runs programs", name.get_ref());
+    let message = format!("a folder cannot choose the cluster '{}'", name.get_ref());
     Err(source.error(
         name.span(),
         message,

@@ -105,7 +105,7 @@ pub(super) struct Times {
 
 /// Numbers of nodes that a system or a group supports.
 #[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table such as { min = 3, max = 3, default = 3 }")]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct Nodes {
     /// Smallest number; at least 1.
@@ -121,7 +121,7 @@ pub(super) struct Nodes {
 
 /// Value of an option: text, or a whole number.
 #[derive(Debug, Deserialize)]
-#[serde(untagged)]
+#[serde(untagged, expecting = "an option is a whole number or a string, such as \"true\"")]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[cfg_attr(feature = "schema", schemars(inline))]
 pub(super) enum OptionValue {

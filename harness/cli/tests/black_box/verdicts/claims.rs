@@ -318,3 +318,11 @@ fn a_file_needs_a_write_and_a_read_that_succeeded() {
     check("list-append", &[append, "txn|[[:r 1 nil]]|ok|[[:r 1 [5]]]"]).exits(0);
     check("register", &["write|2|info|2", "read|nil|ok|2"]).exits(0);
 }
+
+#[test]
+fn promises_about_leaders_are_refused_for_programs() {
+    for promise in ["one-at-a-time", "one-per-epoch"] {
+        let level = format!("[[claim]]\npromise = '{promise}'\n");
+        Toy::claiming(&[EXACT, &level]).run("--dry-run").exits(64).prints("no checker decides");
+    }
+}
