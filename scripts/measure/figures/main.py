@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures one release build on an idle machine, and writes docs/figures.md.
 
-It takes about ten minutes on two cores, and needs etcd, Redis, user namespaces and FUSE.
+It takes about 15 minutes on two cores, and needs etcd, Redis, user namespaces and FUSE.
 """
 
 import argparse
