@@ -46,7 +46,8 @@ fn subcommands(parent: &Command, path: &str, described: &mut BTreeMap<String, St
 fn item(arg: &Arg) -> String {
     let mut words = Vec::from_iter(arg.get_short().map(|short| format!("-{short},")));
     words.extend(arg.get_long().map(|long| format!("--{long}")));
-    let mut help = sentence(&arg.get_help().expect(arg.get_id().as_str()).to_string());
+    let name = arg.get_id().as_str();
+    let mut help = sentence(&arg.get_help().expect(name).to_string());
     if arg.get_action().takes_values() {
         words.extend(arg.get_value_names().unwrap_or_default().iter().map(ToString::to_string));
         let values = arg.get_possible_values();
