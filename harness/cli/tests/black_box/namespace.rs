@@ -61,7 +61,9 @@ fn a_flag_overrides_the_cluster_of_a_folder() {
     assert!(is_namespace(dry(DAEMON, &[])));
     assert!(!is_namespace(dry(DAEMON, &["--cluster", "process"])));
     assert!(!is_namespace(dry(&DAEMON.replace("cluster =", "#"), &[])));
-    dry(&DAEMON.replace("namespace", "sim"), &[]).exits(64).prints("system.toml:2: 'sim' is no");
+    dry(&DAEMON.replace("namespace", "sim"), &[])
+        .exits(64)
+        .prints("system.toml:2: a folder cannot choose the cluster 'sim'");
 }
 
 #[test]
