@@ -435,7 +435,9 @@ pub fn run_ids(store: &Path) -> Result<Vec<String>, StoreError> {
 /// Points `latest` to a run. Replaces the link atomically, so that it is valid even if two runs
 /// start at once.
 fn point_latest(store: &Path, run_id: &str) -> Result<(), StoreError> {
-    let temporary = store.join(format!(".latest-{run_id}"));
+    // A thread that removes a run may point to the same run as the thread that creates it.
+    let (process, thread) = (std::process::id(), std::thread::current().id());
+    let temporary = store.join(format!(".latest-{run_id}-{process}-{thread:?}"));
     let linked = std::os::unix::fs::symlink(Path::new("runs").join(run_id), &temporary)
         .and_then(|()| fs::rename(&temporary, store.join("latest")));
     linked.map_err(|source| StoreError::write("the link 'latest'", source))

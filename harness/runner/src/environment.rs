@@ -2,7 +2,7 @@
 
 mod memory;
 
-pub(crate) use memory::memory_bytes;
+pub(crate) use memory::{free_memory_bytes, memory_bytes};
 
 use std::io::Read;
 use std::path::Path;
@@ -134,6 +134,11 @@ pub fn require_command_files() -> Result<(), Failure> {
     require_descriptors("the command", COMMAND_FILES, &|_| None)
 }
 
+/// Whether this many files can be open. Raises the soft limit if necessary.
+pub(crate) fn allow_files(needed: u64) -> bool {
+    require_descriptors("the runs", needed, &|_| None).is_ok()
+}
+
 /// Raises the soft limit of open files to `needed`. `fitting` gives flags that a hard limit allows.
 fn require_descriptors(
     user: &str,
@@ -199,7 +204,12 @@ pub fn require_threads() -> Result<(), Failure> {
 }
 
 fn threads() -> usize {
-    EXTRA_THREADS + thread::available_parallelism().map_or(1, usize::from)
+    EXTRA_THREADS + processors()
+}
+
+/// Number of processors that this process may use.
+pub(crate) fn processors() -> usize {
+    thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// Starts `count` threads that exist at the same time and then end. Only this attempt shows whether

@@ -47,6 +47,7 @@ mod mutation_tests;
 #[path = "../../../fuzz/mutator.rs"]
 mod mutator;
 mod observer;
+mod parallel;
 mod plan;
 mod regression;
 mod released;

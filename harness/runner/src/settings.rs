@@ -109,7 +109,7 @@ pub struct Settings {
 pub struct BatchSettings {
     /// Number of runs.
     pub runs: Option<i64>,
-    /// Number of simulations in parallel.
+    /// Number of runs in parallel.
     pub jobs: Option<i64>,
     /// Whether the batch continues after a failed run.
     pub keep_going: bool,

@@ -87,7 +87,7 @@ impl Translation {
     pub(super) fn to_toml(&self, name: &str) -> String {
         let mut text = format!(
             "# System under test. See `tribunal help compose` and `tribunal help own-system`.\n\
-             name = \"{name}\"\ncluster = \"docker\"\n\n\
+             name = \"{name}\"\ncluster = \"docker\"\nparallel = true\n\n\
              # Operations that the client can perform; see `tribunal list workloads`.\n\
              workloads = [\"register\"]\n\n"
         );

@@ -4,6 +4,9 @@ use tribunal_history::{Check, Nanos, Record};
 
 use crate::judge::Stall;
 
+/// Name of the row that fails if a run has left something behind.
+pub const CLEANED_UP: &str = "cleaned up";
+
 /// Errors during the teardown of a run.
 #[derive(Debug, Default)]
 pub(super) struct TearDownErrors {
@@ -46,7 +49,7 @@ pub(super) fn health(
     vec![
         row("events lost", lost.is_none(), lost.unwrap_or("0").into()),
         step("healed", &tear_down_errors.healing, "no fault left in force"),
-        step("cleaned up", &tear_down_errors.tear_down, "nothing left"),
+        step(CLEANED_UP, &tear_down_errors.tear_down, "nothing left"),
         row("longest scheduling gap", gap <= Stall::GAP_MAX, gap.to_string()),
         Check { passed: None, ..row("memory per operation", true, format!("{memory} bytes")) },
     ]

@@ -44,7 +44,7 @@ impl Question {
             trial.gates.iter().filter(|it| it.has_failed()).map(Check::kind).collect();
         if done.unsaved.is_some() || trial.health.iter().any(is_obstacle) {
             None
-        } else if !has_load(trial) {
+        } else if !done.has_load() {
             crash_of(&done.record).map(|_| Question::Start)
         } else if done.status() != Status::Unknown {
             None
@@ -75,7 +75,7 @@ impl Question {
     fn is_answered_by(self, first: &FinishedRun, again: &FinishedRun) -> bool {
         match self {
             Question::Stall => again.status() == Status::Invalid,
-            Question::Start => has_load(&again.trial),
+            Question::Start => again.has_load(),
             // After a quick recovery, time was not what the first run lacked.
             Question::Recovery => {
                 // The end of a run also waits for roles and copies, which is no lack of service.
@@ -257,8 +257,19 @@ fn crash_of(record: &Record) -> Option<Finding> {
     NoCrash.check(&exits, &Budget::DEFAULT).into_iter().find(|it| it.verdict == Verdict::Invalid)
 }
 
-fn has_load(trial: &Trial) -> bool {
-    trial.phases.iter().any(|span| span.phase == Phase::Load)
+impl FinishedRun {
+    pub(crate) fn has_load(&self) -> bool {
+        self.trial.phases.iter().any(|span| span.phase == Phase::Load)
+    }
+
+    /// Whether the run shows something that may be a bug, whatever its verdict.
+    pub(crate) fn is_suspect(&self) -> bool {
+        let lacks_recovery = |gate: &Check| gate.has_failed() && gate.kind().is_of_recovery();
+        has_violation(self)
+            || self.unrecovered.is_some()
+            || self.trial.gates.iter().any(lacks_recovery)
+            || crash_of(&self.record).is_some()
+    }
 }
 
 fn has_violation(done: &FinishedRun) -> bool {

@@ -206,8 +206,8 @@ pub(super) static KEYS: [Key; 46] = [
         "Number of runs: seeds N, N+1, …; with --plan and without --seed, repeat the same plan",
     ),
     of_result("jobs", Kind::Number, |it| Field::Count(&mut it.batch.jobs))
-        .help("Simulations to run in parallel")
-        .default_note("number of cores"),
+        .help("Runs in parallel")
+        .default_note("as many as the machine bears"),
     of_result("keep-going", Kind::Switch, |it| Field::Switch(&mut it.batch.keep_going))
         .help("Continue after a failed run"),
     of_result("keep-all", Kind::Switch, |it| Field::Switch(&mut it.batch.keep_all))

@@ -33,7 +33,10 @@ pub(super) struct Description {
     pub(super) image: Option<String>,
     /// Cluster for runs that name none.
     pub(super) cluster: Option<String>,
+    pub(super) parallel: Option<bool>,
     pub(super) nodes: NodeCount,
+    /// Whether these numbers are the file's, and not the default.
+    pub(super) states_nodes: bool,
     /// At least one group.
     pub(super) groups: Vec<Group>,
     pub(super) workloads: Vec<String>,
@@ -155,7 +158,9 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         about: file.about.clone(),
         image: file.image.clone(),
         cluster: file.cluster.as_ref().map(|name| cluster(name, source)).transpose()?,
+        parallel: file.parallel,
         nodes: groups::total(&groups),
+        states_nodes: file.nodes.is_some() || !file.groups.is_empty(),
         groups: groups.clone(),
         workloads: file.workloads.iter().map(|name| name.get_ref().clone()).collect(),
         own_workloads: reader.own_workloads(&file)?,

@@ -25,10 +25,13 @@ pub(super) struct SystemFile {
     /// is `process`; `tribunal new system` writes `namespace` if the machine allows it.
     #[cfg_attr(feature = "schema", schemars(extend("enum" = ["process", "namespace", "docker", "kubernetes"])))]
     pub(super) cluster: Option<Text>,
+    /// Whether several runs may go on at once, because they share no file, port or service. By
+    /// default they follow each other, with a hint that `false` turns off.
+    pub(super) parallel: Option<bool>,
     /// Image of the nodes for `--cluster docker`.
     pub(super) image: Option<String>,
     /// Numbers of nodes that the system supports. The default is `{ min = 1, max = 9, default = 3
-    /// }`.
+    /// }`, of which a hunt uses only 3 and the numbers with which stored runs have worked.
     pub(super) nodes: Option<Spanned<Nodes>>,
     /// Built-in workloads that the client can serve.
     #[serde(default)]

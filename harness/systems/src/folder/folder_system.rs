@@ -59,6 +59,18 @@ impl FolderSystem {
         &self.described.not_data
     }
 
+    /// Whether the system's runs share nothing; `None` if the folder does not say.
+    #[doc(hidden)]
+    pub fn allows_parallel_runs(&self) -> Option<bool> {
+        self.described.parallel
+    }
+
+    /// Whether the folder says which numbers of nodes the system supports.
+    #[doc(hidden)]
+    pub fn states_nodes(&self) -> bool {
+        self.described.states_nodes
+    }
+
     /// Levels of the claim that apply to a plan.
     fn levels(&self, plan: &Plan) -> Vec<&Level> {
         let values = self.option_values(plan);
