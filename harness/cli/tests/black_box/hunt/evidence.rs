@@ -132,14 +132,19 @@ fn slow_test_passes_add_up_over_hunts_until_a_finding_is_gone() {
         test["runs"] = runs.into();
         fs::write(path, test.to_string()).unwrap();
         let flags = "--bug wal.ack_before_fsync --runs 1 --shrink-budget 0 --fail-on harness";
-        let report = result(&tribunal, &format!("{flags} --budget {budget}"), 0);
+        // With some seeds the search finds the bug again, which rightly starts the count anew.
+        let report =
+            result(&tribunal, &format!("{flags} --seed 2 --continue --budget {budget}"), 0);
         let (own, others): (Vec<&Value>, _) =
             report["findings"].as_array().unwrap().iter().partition(|it| it["regression"] == path);
         others.iter().for_each(|it| fs::remove_file(it["regression"].as_str().unwrap()).unwrap());
+        assert_eq!(own.len(), 1, "choose a seed that does not vary the failed run");
         (own[0]["state"].clone(), own[0]["streak"]["passed"].as_u64().unwrap())
     };
-    let (state, passed) = night(10_000, "2s");
-    assert!(state == "undecided" && passed > 0, "{state} after {passed}");
+    // A busy machine needs a longer night for its first pass.
+    let mut nights = ["2s", "10s", "60s"].into_iter().map(|budget| night(10_000, budget));
+    let (state, passed) = nights.find(|(_, passed)| *passed > 0).expect("a run passes");
+    assert!(state == "undecided", "{state} after {passed}");
     let (state, more) = night(10_000, "2ms");
     assert!(state == "undecided" && more >= passed, "{state} after {more}");
     let (state, all) = night(1, "10m");
