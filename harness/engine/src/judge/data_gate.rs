@@ -6,7 +6,7 @@ use std::path::Path;
 use glob::Pattern;
 use tribunal_cluster::DiskUse;
 use tribunal_history::FaultFamily::{Disk, DiskLoss, Power};
-use tribunal_history::{Check, FaultRecord, GateKind, NodeId, Record};
+use tribunal_history::{Check, FaultRecord, GateKind, Group, NodeId, Record};
 
 /// Largest number of files that the gate names.
 const FILES_MAX: usize = 5;
@@ -54,18 +54,24 @@ pub(crate) fn data_gate(
     Some(GateKind::DataReached.check(false, figure, WRITE_DATA))
 }
 
-/// Failed gate if drawn faults met only nodes without data, although they could choose others.
+/// Failed gate if the drawn faults of a family spared a group with data that they could choose.
 pub(crate) fn spared_data_gate(record: &Record, disks: &[DiskUse]) -> Option<Check> {
     let test = record.test();
     let has_data = |node: &NodeId| disks.get(node.slot()).is_some_and(|it| it.has_written);
     let is_free =
         |it: &FaultRecord| test.faults.get(&it.planned.id).is_none_or(|aim| aim.group.is_none());
-    let mut struck = storage_faults(record).flat_map(|it| &it.resolved).flat_map(|it| &it.nodes);
-    if !storage_faults(record).any(is_free) || struck.any(has_data) {
-        return None;
-    }
-    let name = &test.groups.iter().find(|it| it.harmed && it.nodes.iter().any(has_data))?.name;
-    let figure = format!("no fault met the group {name}, which has the data");
+    let spares = |family, group: &Group| {
+        let faults = || storage_faults(record).filter(move |it| it.planned.family == family);
+        let mut struck = faults().flat_map(|it| &it.resolved).flat_map(|it| &it.nodes);
+        // A run takes only a few disks away, so it cannot reach every group with that fault.
+        let counts = |node| has_data(node) && (family == DiskLoss || group.nodes.contains(node));
+        faults().any(is_free) && !struck.any(counts)
+    };
+    let mut with_data = test.groups.iter().filter(|it| it.harmed && it.nodes.iter().any(has_data));
+    let figure = with_data.find_map(|group| {
+        let family = [Power, Disk, DiskLoss].into_iter().find(|it| spares(*it, group))?;
+        Some(format!("no {family} fault met the group {}, which has data", group.name))
+    })?;
     Some(GateKind::DataMet.check(false, figure, AIM_AT_DATA))
 }
 

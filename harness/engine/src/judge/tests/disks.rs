@@ -93,14 +93,21 @@ fn a_long_path_is_named_by_a_pattern_for_its_end() {
 
 #[test]
 fn cuts_of_proxies_alone_are_no_evidence() {
-    for (written, harmed, fails) in
-        [([false, true], true, true), ([true, true], true, false), ([false, true], false, false)]
-    {
+    for (written, harmed, fails) in [
+        ([false, true], true, true),
+        ([true, true], true, true),
+        ([true, false], true, false),
+        ([false, true], false, false),
+    ] {
         let (mut record, mut test) = (cut_of_n1(), TestFile::default());
         test.groups = vec![Group::new("proxy", vec![NodeId(1)]), Group::new("db", vec![NodeId(2)])];
         test.groups[1].harmed = harmed;
         record.set_test(test);
         let disks = written.map(|has_written| DiskUse { has_written, ..DiskUse::default() });
         assert_eq!(spared_data_gate(&record, &disks).is_some(), fails);
+        record.faults.extend([1, 2].map(|node| fault(Disk, PlannedKind::Power, node, [3, 4])));
+        assert_eq!(spared_data_gate(&record, &disks).is_some(), fails, "another family");
+        record.faults.push(fault(Power, PlannedKind::Power, 2, [5, 6]));
+        assert!(spared_data_gate(&record, &disks).is_none());
     }
 }
