@@ -88,6 +88,12 @@ pub struct RunCounts {
     pub unconfirmed: u64,
     /// Runs in which the harness failed.
     pub harness: u64,
+    /// Live runs that the end of the hunt cut short. No other number includes them.
+    #[serde(default)]
+    pub interrupted: u64,
+    /// Largest number of live runs at a time.
+    #[serde(default)]
+    pub most_at_once: u64,
 }
 
 impl HuntReport {
@@ -97,6 +103,7 @@ impl HuntReport {
         (self.exit, self.status) = (worse(self.exit, shard.exit), worse(self.status, shard.status));
         self.title = shard.title.split(", seed ").next().unwrap_or_default().to_owned();
         self.seconds = self.seconds.max(shard.seconds);
+        self.runs.most_at_once = self.runs.most_at_once.max(shard.runs.most_at_once);
         for (sum, count) in [
             (&mut self.runs.made, shard.runs.made),
             (&mut self.runs.valid, shard.runs.valid),
@@ -104,6 +111,7 @@ impl HuntReport {
             (&mut self.runs.unknown, shard.runs.unknown),
             (&mut self.runs.unconfirmed, shard.runs.unconfirmed),
             (&mut self.runs.harness, shard.runs.harness),
+            (&mut self.runs.interrupted, shard.runs.interrupted),
             (&mut self.operations, shard.operations),
             (&mut self.faults, shard.faults),
         ] {

@@ -1,5 +1,4 @@
-//! Batches: many runs with one page and one status. Simulations run in parallel, live runs one
-//! after the other.
+//! Batches: many runs with one page and one status.
 
 mod awaiting_evidence;
 pub(crate) mod checkpoint;
@@ -7,15 +6,14 @@ mod coverage;
 pub(crate) mod kept_folders;
 mod planned;
 mod results;
-mod sequential;
 mod series;
 mod shrinking;
 mod simulated;
 pub(crate) mod tallies;
+mod with_folders;
 
 pub(crate) use planned::subject;
 pub use results::EndedBatch;
-pub(crate) use simulated::jobs;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -195,7 +193,7 @@ impl RunningBatch<'_> {
             fatal = self.simulate_in_parallel(interrupt_counter, jobs);
             self.conclude_simulated();
         } else {
-            fatal = self.run_sequentially(interrupt_counter);
+            fatal = self.run_with_folders(interrupt_counter).err();
             self.end_waiting();
         }
         self.judge_together();

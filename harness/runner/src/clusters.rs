@@ -68,7 +68,7 @@ pub(crate) enum Driver {
 pub(crate) struct Abilities {
     /// Whether a plan always gives the same run.
     pub(crate) repeats_exactly: bool,
-    /// Whether several runs at a time leave each other undisturbed.
+    /// Whether any number of runs at a time leave each other undisturbed. Others need a pool.
     pub(crate) runs_in_parallel: bool,
     /// Whether time passes only as the run computes, so that no work of the harness delays it.
     pub(crate) has_virtual_time: bool,

@@ -8,6 +8,7 @@ mod clock;
 mod counting;
 mod evidence;
 mod findings;
+mod live;
 mod merge;
 mod planned;
 mod results;
@@ -15,6 +16,7 @@ mod retests;
 mod round;
 mod search;
 mod state;
+mod turns;
 
 pub use merge::merge_hunts;
 pub use planned::HuntSettings;
@@ -31,6 +33,8 @@ use crate::environment;
 use crate::evidence::HuntPolicy;
 use crate::failure::Failure;
 use crate::observer::interrupts::InterruptCounter;
+use crate::parallel::{Pool, refuse_jobs};
+use crate::plan::PreparedTest;
 use crate::run::FailureKind;
 use crate::run::claims::warn_of_unknown_anomalies;
 use crate::settings::Settings;
@@ -38,9 +42,10 @@ use crate::store::batch_folder;
 use clock::Clock;
 use counting::Counts;
 use planned::PlannedHunt;
-use round::Turn;
+use round::Tried;
 use search::{Memory, Scope, Search};
 use state::{State, StateFolder};
+use turns::{Turn, Turns};
 
 /// Time after which the next round is followed by a save. A killed hunt loses no more.
 const SAVE_INTERVAL: Duration = Duration::from_secs(30);
@@ -64,8 +69,13 @@ pub fn hunt(
     };
     let (clock, timed) = Clock::new(context, planned.budget);
     let search = Search::new(&timed, &planned.fixed, planned.search_seed(), memory)?;
+    // A hunt that does not continue depends on its seed alone.
+    let search = if planned.continues { search.with_stored_sizes() } else { search };
     let (_, first) = search.propose(state.next_number)?;
     warn_of_unknown_anomalies(&first);
+    if !planned.abilities().runs_in_parallel {
+        refuse_jobs(settings, &first)?;
+    }
     let scope = Scope::of(&search);
     let owed = state.owed_topics().filter(|topic| scope.is_possible(topic)).cloned().collect();
     let policy = evidence::policy(context, planned, &first, owed)?;
@@ -94,13 +104,16 @@ pub fn hunt(
         unshrunk: Vec::new(),
         statuses: Vec::new(),
         failures: Vec::new(),
+        saved: Instant::now(),
+        shown: Instant::now(),
     };
+    hunt.report.notes.extend(hunt.search.note_on_nodes());
     context.say(format!("{}   batch {}", hunt.report.title, hunt.report.id));
     hunt.report.notes.iter().for_each(|note| context.say(format!("  {note}")));
     hunt.save()?;
     clock.run(&mut || {
         hunt.retest_findings(&timed);
-        let searched = hunt.search(&timed);
+        let searched = hunt.search(&timed, &first);
         hunt.failures.extend(searched.err());
     });
     Ok(hunt.conclude())
@@ -130,67 +143,53 @@ struct RunningHunt<'a> {
     statuses: Vec<Status>,
     /// Errors that ended the search, or prevented the saving of a result.
     failures: Vec<Failure>,
+    /// Times of the last save and of the last description of the progress.
+    saved: Instant,
+    shown: Instant,
 }
 
 impl RunningHunt<'_> {
-    /// Performs rounds until the budget, the number of runs, a finding or an interrupt ends them.
-    fn search(&mut self, timed: &Context) -> Result<(), Failure> {
+    /// Performs runs until the budget, their number, a finding or an interrupt ends them.
+    fn search(&mut self, timed: &Context, first: &PreparedTest) -> Result<(), Failure> {
         self.clock.interrupt_after(self.planned.budget);
         let stop = timed.count_interrupts()?;
-        let (mut saved, mut shown) = (Instant::now(), Instant::now());
         self.measure();
-        let mut is_targeted = !self.policy.owed.is_empty();
-        while !self.is_over() && !stop.is_interrupted() && !self.interrupts.is_interrupted() {
-            let (found, turns) = (self.report.findings.len(), self.next_round(is_targeted));
-            if !matches!(turns[0], Turn::Storage(..)) {
-                is_targeted = matches!(turns[0], Turn::Drawn(_));
-            }
-            let results = round::perform(&self.search, self.planned, &turns, &stop);
-            for (turn, tried) in turns.iter().zip(results) {
-                if !self.is_over() {
-                    let made = self.report.runs.made;
-                    let counted = self.count(tried);
-                    if matches!(turn, Turn::Drawn(_)) {
-                        self.state.next_number += self.report.runs.made - made;
-                    }
-                    counted?;
+        let turns = Turns::new(self.state.next_number, !self.policy.owed.is_empty());
+        match self.planned.abilities().runs_in_parallel {
+            true => self.search_in_rounds(turns, &stop),
+            false => self.search_live(Pool::new(self.planned.live_jobs, first)?, turns, &stop),
+        }
+    }
+
+    /// Counts runs that have ended, until one of them ends the hunt.
+    fn take(&mut self, ended: Vec<(Turn, Result<Tried, Failure>)>) -> Result<(), Failure> {
+        let found = self.report.findings.len();
+        for (turn, tried) in ended {
+            if !self.is_over() {
+                let made = self.report.runs.made;
+                let counted = self.count(tried);
+                if matches!(turn, Turn::Drawn(_)) {
+                    self.state.next_number += self.report.runs.made - made;
                 }
+                counted?;
             }
-            self.measure();
-            if shown.elapsed() >= PROGRESS_INTERVAL {
-                let share = self.report.runs.made as f64 / self.planned.runs as f64;
-                self.clock.show(self.report.progress(&self.night), share);
-                shown = Instant::now();
-            }
-            if saved.elapsed() >= SAVE_INTERVAL || self.report.findings.len() > found {
-                self.save()?;
-                saved = Instant::now();
-            }
+        }
+        self.measure();
+        if self.shown.elapsed() >= PROGRESS_INTERVAL {
+            let share = self.report.runs.made as f64 / self.planned.runs as f64;
+            self.clock.show(self.report.progress(&self.night), share);
+            self.shown = Instant::now();
+        }
+        if self.saved.elapsed() >= SAVE_INTERVAL || self.report.findings.len() > found {
+            self.save()?;
+            self.saved = Instant::now();
         }
         Ok(())
     }
 
-    /// Runs of the next round; at least one. Targeted rounds alternate with those of the search, as
-    /// long as the hunt lacks a workload or a fault. Storage runs have fixed places between them.
-    fn next_round(&mut self, is_targeted: bool) -> Vec<Turn> {
-        let (made, next) = (self.report.runs.made, self.state.next_number);
-        // Even the shortest hunts leave a quarter of their runs for a targeted round.
-        let spared = if made == 0 { self.planned.runs / 4 } else { 0 };
-        let size = self.search.round_size().clamp(1, self.planned.runs - made - spared);
-        // Topics that an earlier hunt tried in vain come first.
-        if let Some(turn) = self.search.storage_turn(made).filter(|_| made > 0 || !is_targeted) {
-            return vec![Turn::Storage(next + made, turn)];
-        }
-        if is_targeted {
-            let evidence = &self.counts.tallies.evidence;
-            let targets =
-                self.scope.next_targets(evidence, &self.policy.tried_in_vain(evidence), size);
-            if !targets.is_empty() {
-                let numbered = (next + made..).zip(targets);
-                return numbered.map(|(number, target)| Turn::Targeted(number, target)).collect();
-            }
-        }
-        (next..next + size).map(Turn::Drawn).collect()
+    /// Whether another run may start. `stop` counts the end of the budget too.
+    fn goes_on(&self, stop: &InterruptCounter) -> bool {
+        !self.is_over() && !stop.is_interrupted() && !self.interrupts.is_interrupted()
     }
 
     fn is_over(&self) -> bool {

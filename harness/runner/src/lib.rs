@@ -23,7 +23,7 @@
 //
 // - basics: failure, text, suggest, input, observer, released, export
 // - inputs: system, workload, settings, clusters, context, suggestions, environment
-// - one run: store, plan, check, run, doctor, evidence
+// - one run: store, plan, check, run, parallel, doctor, evidence
 // - many runs: regression, shrink, batch, campaign, job, hunt, replay
 // - callers: test, unstable
 

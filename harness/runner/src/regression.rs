@@ -13,6 +13,7 @@ use crate::clusters::abilities;
 use crate::context::Context;
 use crate::evidence::{Policy, REPETITIONS_MAX};
 use crate::failure::{Failure, usage};
+use crate::parallel::{Pool, refuse_jobs};
 use crate::plan::regression_file::Regression;
 use crate::plan::{batch_flags, read_plan_text, whole_number};
 use crate::run::{FinishedRun, prepare_run};
@@ -52,14 +53,14 @@ pub(crate) const fn seed_of_run(first: Seed, number: u64) -> Seed {
 /// # Errors
 /// If the file or a setting is invalid, or a run cannot start.
 pub fn run_regression(context: &Context, settings: &Settings) -> Result<Option<Retested>, Failure> {
-    continue_regression(context, settings, Streak::default())
+    continue_regression(context, settings, None)
 }
 
 /// As [`run_regression`], after these runs of earlier hunts.
 pub(crate) fn continue_regression(
     context: &Context,
     settings: &Settings,
-    earlier: Streak,
+    earlier: Option<Streak>,
 ) -> Result<Option<Retested>, Failure> {
     let Some(path) =
         settings.plan.as_deref().map(Path::new).filter(|it| it.exists() && !it.is_dir())
@@ -71,33 +72,39 @@ pub(crate) fn continue_regression(
     };
     let asked = settings.batch.runs.unwrap_or(file.head.runs);
     let asked = whole_number("--runs", &asked.to_string(), 1, REPETITIONS_MAX as i64)? as u64;
-    if batch_flags::refuse_flags(settings).is_err()
+    let batch = BatchSettings { jobs: None, ..settings.batch.clone() };
+    if batch_flags::refuse_flags(&Settings { batch, ..settings.clone() }).is_err()
         || settings.verify
         || !settings.threshold.is_empty()
     {
-        let message =
-            "a regression test takes no --verify, no threshold and no flag of batches but --runs";
+        let message = "a regression test takes no --verify, no threshold and no flag of batches \
+                       but --runs and --jobs";
         return Err(usage(message, "leave them out"));
     }
     let stop_on_violation =
         settings.stop_on_violation || !abilities(&file.plan.settings.cluster).repeats_exactly;
     let single =
         Settings { batch: BatchSettings::default(), stop_on_violation, ..settings.clone() };
-    let (prepared, settings) = prepare_run(context, &single)?;
+    let (prepared, single) = prepare_run(context, &single)?;
+    // A hunt has checked its own flags.
+    if earlier.is_none() {
+        refuse_jobs(settings, &prepared)?;
+    }
+    let earlier = earlier.unwrap_or_default();
+    let pool = Pool::new(settings.batch.jobs, &prepared)?;
     context.say(format!("regression test of {}\n  needs: {}", file.head.failure, file.head.needs));
     let counter = context.count_interrupts()?;
     let needed = asked.max(earlier.needed);
     let left = needed.saturating_sub(earlier.passed).max(1);
     let (faults, is_scripted) = (file.head.effective_faults, prepared.plan.script.is_some());
     let policy = |runs| Policy::Regression { runs, faults, is_scripted };
-    let (mut runs, mut failed) = (Runs::after(earlier.made, needed), None);
-    while failed.is_none()
-        && runs.lack(policy(left)).is_some()
-        && runs.made.wrapping_sub(earlier.made) < 2 * needed
-        && !counter.is_interrupted()
-    {
-        failed = runs.perform_next(prepared.clone(), &settings, &counter)?;
-    }
+    let mut runs = Runs::after(earlier.made, needed);
+    let missing = |runs: &Runs| {
+        let allowed = (2 * needed).saturating_sub(runs.made.wrapping_sub(earlier.made));
+        let wanted = left.saturating_sub(runs.evidence.conclusive()).max(1);
+        runs.lack(policy(left)).map_or(0, |_| wanted.min(allowed))
+    };
+    let failed = runs.perform(pool, (&prepared, &single), &counter, &missing)?;
     let made = runs.made;
     let (status, mut sentence) = match (&failed, runs.lack(policy(left))) {
         (Some((_, line)), _) => early_end(line, made),

@@ -135,12 +135,20 @@ impl HuntReport {
     }
 
     pub(super) fn effort(&self) -> String {
-        if self.runs.made == 0 {
-            return format!("the search completed no run in {}", length(time(self.seconds)));
-        }
         let operations = counted(self.operations, "operation", "operations");
-        let faults = counted(self.faults, "fault", "faults");
-        format!("{operations} under {faults} in {}", length(time(self.seconds)))
+        let (faults, took) = (counted(self.faults, "fault", "faults"), length(time(self.seconds)));
+        let mut words = match self.runs.made {
+            0 => format!("the search completed no run in {took}"),
+            _ => format!("{operations} under {faults} in {took}"),
+        };
+        if self.runs.most_at_once > 1 {
+            words += &format!(", up to {} runs at once", self.runs.most_at_once);
+        }
+        if self.runs.interrupted > 0 {
+            let runs = counted(self.runs.interrupted, "further run was", "further runs were");
+            words += &format!("; {runs} cut short");
+        }
+        words
     }
 
     /// Sentences about what the hunt did not reach. A failed hunt ends early, and needs none.

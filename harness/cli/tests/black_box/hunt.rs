@@ -175,7 +175,7 @@ fn wrong_flags_are_refused_before_anything_is_stored() {
         ("--shrink-budget -1", "--shrink-budget"),
         ("--runs 0", "--runs"),
         ("--shard 3/2", "not a part of a hunt"),
-        ("--cluster process --jobs 2", "only for simulations"),
+        ("--cluster process --jobs 0", "out of range"),
         ("--bug nothing", "nothing"),
         ("--option nothing=1", "nothing"),
         ("--nodes 0", "--nodes"),

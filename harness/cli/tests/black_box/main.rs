@@ -34,6 +34,7 @@ mod namespace;
 mod own_faults;
 mod own_operations;
 mod own_system;
+mod parallel;
 mod planted_bugs;
 #[path = "../prerequisites/mod.rs"]
 mod prerequisites;

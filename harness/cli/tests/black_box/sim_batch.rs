@@ -119,8 +119,8 @@ fn invalid_options_are_refused() {
     let tribunal = Tribunal::new();
     let call = tribunal.call(&with(&["--runs", "2", "--jobs", "0"]));
     call.exits(64).prints("--jobs 0 is out of range");
-    let call = tribunal.call(&["run", "--runs", "2", "--jobs", "2", "--time-limit", "1s"]);
-    call.exits(64).prints("--jobs works only for simulations");
+    let call = tribunal.call(&with(&["--runs", "2", "--jobs", "2", "--keep-all"]));
+    call.exits(64).prints("--jobs asks for runs in parallel, but simulations with --keep-all");
     let call = tribunal.call(&with(&["--option", "election-ms=100"]));
     call.exits(64).prints("too short for heartbeat-ms 100");
     let call = tribunal.call(&with(&["--option", "delay=warp"]));

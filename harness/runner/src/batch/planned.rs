@@ -5,21 +5,21 @@ use std::fs::File;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use tribunal_history::{Nanos, Plan, Status};
+use tribunal_history::{Nanos, Plan};
 use tribunal_reports::Batch;
 use tribunal_reports::store_pages::Subject;
 
 use super::RunningBatch;
 use super::kept_folders::KeptFolders;
 use super::series::Series;
-use super::simulated::{jobs, runs_in_parallel};
+use super::simulated::runs_in_parallel;
 use super::tallies::Tallies;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::{PreparedTest, batch_flags};
 use crate::settings::Settings;
 use crate::store::batch_folder;
-use crate::{environment, run};
+use crate::{environment, parallel, run};
 
 /// Batch that has not begun. Its settings are valid.
 pub(super) struct PlannedBatch<'a> {
@@ -57,16 +57,10 @@ impl<'a> PlannedBatch<'a> {
     /// # Errors
     /// If `--jobs` is out of range or has no effect.
     pub(super) fn jobs(&self) -> Result<u64, Failure> {
-        let jobs = jobs(&self.settings.batch)?;
-        let is_flag = self.settings.batch.jobs.is_some() && !self.settings.origins.has("jobs");
-        if is_flag && !self.runs_in_parallel {
-            return Err(Failure::new(
-                Status::Usage,
-                "--jobs works only for simulations without --keep-all and --verify",
-                "use --cluster sim without those flags, or leave --jobs out",
-            ));
+        if !self.runs_in_parallel {
+            parallel::refuse_jobs(self.settings, &self.first)?;
         }
-        Ok(jobs)
+        parallel::jobs(self.settings.batch.jobs)
     }
 
     /// Makes the folder of a new batch.

@@ -19,27 +19,11 @@ use crate::observer::interrupts::InterruptCounter;
 use crate::observer::{Activity, BatchPosition};
 use crate::plan::PreparedTest;
 use crate::run::{SimSummary, attempt_with, sim_summary};
-use crate::settings::{BatchSettings, FailOn, FullStatus, Settings};
+use crate::settings::{FailOn, FullStatus, Settings};
 
-/// Largest value of `--jobs`.
-const JOBS_MAX: i64 = 1_024;
 /// Largest number of runs that may start before the next one in order is evaluated. Limits memory,
 /// which contains the results of finished runs until all earlier runs are evaluated.
 const AHEAD_MAX: u64 = 4_096;
-
-/// Number of simulations to run in parallel.
-///
-/// # Errors
-/// If `--jobs` is out of range.
-pub(crate) fn jobs(settings: &BatchSettings) -> Result<u64, Failure> {
-    let cores = || std::thread::available_parallelism().map_or(1, |cores| cores.get() as i64);
-    let jobs = settings.jobs.unwrap_or_else(cores);
-    if (1..=JOBS_MAX).contains(&jobs) {
-        return Ok(jobs as u64);
-    }
-    let message = format!("--jobs {jobs} is out of range");
-    Err(Failure::new(Status::Usage, message, format!("give a whole number from 1 to {JOBS_MAX}")))
-}
 
 /// State shared by the workers.
 struct RunQueue {

@@ -45,6 +45,8 @@ impl RunningHunt<'_> {
             }
         };
         if summary.status == Status::Interrupted && !summary.has_violation {
+            // The number of cut simulations would depend on `--jobs`.
+            self.report.runs.interrupted += u64::from(matches!(source, Source::Live(_)));
             self.discard(source);
             return Ok(());
         }

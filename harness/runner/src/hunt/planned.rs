@@ -11,7 +11,7 @@ use crate::plan::{prepare, whole_number};
 use crate::settings::{BatchSettings, Settings, SiteSettings, keys, parse_time};
 use crate::store::node_data::DataLimits;
 use crate::store::shards::Shard;
-use crate::{batch, environment};
+use crate::{environment, parallel};
 
 const DEFAULT_BUDGET: Duration = Duration::from_secs(600);
 /// Budget of a hunt that only `--runs` ends.
@@ -73,7 +73,10 @@ pub(super) struct PlannedHunt {
     pub(super) retest_budget: Duration,
     pub(super) shrink_budget: Duration,
     pub(super) runs: u64,
+    /// Number of simulations at a time.
     pub(super) jobs: u64,
+    /// Number of live runs at a time, if the user has fixed it.
+    pub(super) live_jobs: Option<i64>,
     pub(super) keep_going: bool,
     pub(super) continues: bool,
 }
@@ -105,13 +108,6 @@ impl PlannedHunt {
             text.parse().map_err(|failure| Failure { message, ..failure })
         });
         let (system, cluster) = system_and_cluster(context, settings)?;
-        if !abilities(&cluster).runs_in_parallel
-            && jobs.is_some_and(|it| it > 1)
-            && !settings.origins.has("jobs")
-        {
-            let help = "leave it out; for live runs in parallel, start hunts with --shard";
-            return Err(usage("--jobs works only for simulations", help));
-        }
         Ok(PlannedHunt {
             fixed: Settings {
                 cluster: Some(cluster.clone()),
@@ -129,7 +125,8 @@ impl PlannedHunt {
             shrink_budget: time("--shrink-budget", own.shrink_budget.as_deref())?.unwrap_or(half),
             runs: whole_number("--runs", &runs.unwrap_or(RUNS_MAX).to_string(), 1, RUNS_MAX)?
                 as u64,
-            jobs: batch::jobs(&settings.batch)?,
+            jobs: parallel::jobs(jobs)?,
+            live_jobs: jobs,
             keep_going,
             continues: own.continues.unwrap_or(settings.seed.is_none()),
         })

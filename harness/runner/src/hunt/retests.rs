@@ -72,8 +72,10 @@ impl RunningHunt<'_> {
         // Files of live runs lack private options. A shrunk simulation must stay as it is.
         options.retain(|_| !self.planned.abilities().repeats_exactly);
         let plan = Some(finding.regression.clone());
-        let settings = Settings { system, maelstrom, sites, options, plan, ..Settings::default() };
-        let retested = continue_regression(timed, &settings, finding.streak);
+        let mut settings =
+            Settings { system, maelstrom, sites, options, plan, ..Settings::default() };
+        settings.batch.jobs = self.planned.live_jobs;
+        let retested = continue_regression(timed, &settings, Some(finding.streak));
         let retested = retested.map_err(|failure| failure.message)?;
         retested.ok_or_else(|| "its file is not a regression test".to_owned())
     }

@@ -1,29 +1,24 @@
-//! A round: the runs that the search proposes before it learns from them. Their results are in the
-//! order of their numbers, so nothing depends on the number of jobs.
+//! A round: the simulations that the search proposes before it learns from them. Their results are
+//! in the order of their numbers, so nothing depends on the number of jobs.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use tribunal_history::{Check, GateKind, Record, Status, Trial, Verdict};
 
+use super::RunningHunt;
 use super::planned::PlannedHunt;
-use super::search::{Candidate, Reach, Search, StorageTurn, Target};
+use super::search::{Candidate, Reach, Search};
+use super::turns::{Turn, Turns};
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
 use crate::plan::PreparedTest;
-use crate::run::sim_summary::{inspected_summary, summarize};
-use crate::run::{FailureKind, FinishedRun, SimSummary, attempt_with, timed_failures};
+use crate::run::sim_summary::inspected_summary;
+use crate::run::{FailureKind, FinishedRun, SimSummary, timed_failures};
 
 /// Position that keeps a run from announcing itself, and from experiments that shrinking repeats.
 pub(super) const QUIET: Option<BatchPosition> = Some(BatchPosition { number: 1, of: 1, failed: 1 });
-
-/// Run of a round, with the number that gives its seed.
-pub(super) enum Turn {
-    Drawn(u64),
-    Targeted(u64, Target),
-    Storage(u64, StorageTurn),
-}
 
 /// Run of a hunt that has ended.
 pub(super) struct Tried {
@@ -53,7 +48,12 @@ pub(super) enum Source {
 }
 
 impl Inspection {
-    fn of(prepared: &PreparedTest, trial: &Trial, record: &Record) -> Inspection {
+    pub(super) fn of(
+        turn: &Turn,
+        prepared: &PreparedTest,
+        trial: &Trial,
+        record: &Record,
+    ) -> Inspection {
         let failed = trial.gates.iter().filter(|gate| !gate.shared && gate.has_failed());
         let missed_data = failed.clone().find(|it| it.kind() == GateKind::DataReached).cloned();
         // Only the other gates can leave a violation unconfirmed.
@@ -62,8 +62,10 @@ impl Inspection {
         });
         let checker = trial.findings.iter().find(|it| it.verdict == Verdict::Unknown);
         let checker = checker.map(|it| format!("the checker '{}'", it.checker));
+        // The memory sorts runs of cores by their variant, which a targeted run does not draw.
+        let teaches = matches!(turn, Turn::Drawn(_)) || prepared.system.programs().is_some();
         Inspection {
-            reach: Some(Reach::of(prepared, trial, record)),
+            reach: teaches.then(|| Reach::of(prepared, trial, record)),
             kinds: timed_failures(trial)
                 .into_iter()
                 .map(|it| it.0)
@@ -75,9 +77,24 @@ impl Inspection {
     }
 }
 
+impl RunningHunt<'_> {
+    pub(super) fn search_in_rounds(
+        &mut self,
+        mut turns: Turns,
+        stop: &InterruptCounter,
+    ) -> Result<(), Failure> {
+        while self.goes_on(stop) && turns.taken < self.planned.runs {
+            let round = turns.next_round(self, &[]);
+            let results = perform(&self.search, self.planned, &round, stop);
+            self.take(round.into_iter().zip(results).collect())?;
+        }
+        Ok(())
+    }
+}
+
 /// Performs these runs. Starts none after an interrupt, or after a violation that
 /// ends the hunt.
-pub(super) fn perform(
+fn perform(
     search: &Search,
     planned: &PlannedHunt,
     turns: &[Turn],
@@ -89,7 +106,7 @@ pub(super) fn perform(
         while !stop.is_interrupted() {
             let position = next.fetch_add(1, Ordering::Relaxed);
             let Some(turn) = turns.get(position) else { return };
-            let tried = perform_one(search, planned, turn, stop);
+            let tried = perform_one(search, turn, stop);
             let is_invalid = tried.as_ref().is_ok_and(|it| it.summary.status == Status::Invalid);
             if is_invalid && !planned.keep_going {
                 next.store(turns.len(), Ordering::Relaxed);
@@ -98,9 +115,8 @@ pub(super) fn perform(
             results[position] = Some(tried);
         }
     };
-    let jobs = if planned.abilities().runs_in_parallel { planned.jobs } else { 1 };
     std::thread::scope(|scope| {
-        for _ in 1..jobs.min(turns.len() as u64) {
+        for _ in 1..planned.jobs.min(turns.len() as u64) {
             scope.spawn(work);
         }
         work();
@@ -108,60 +124,16 @@ pub(super) fn perform(
     results.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().flatten().collect()
 }
 
-fn perform_one(
-    search: &Search,
-    planned: &PlannedHunt,
-    turn: &Turn,
-    stop: &InterruptCounter,
-) -> Result<Tried, Failure> {
-    let (candidate, mut prepared) = match turn {
-        Turn::Drawn(number) => search.propose(*number)?,
-        Turn::Targeted(number, target) => search.propose_targeted(*number, target)?,
-        Turn::Storage(number, turn) => search.propose_storage(*number, *turn)?,
-    };
+fn perform_one(search: &Search, turn: &Turn, stop: &InterruptCounter) -> Result<Tried, Failure> {
+    let (candidate, mut prepared) = turn.propose(search)?;
     let mut inspection = Inspection::default();
-    // The memory sorts runs of cores by their variant, which a targeted run does not draw.
-    let teaches = matches!(turn, Turn::Drawn(_)) || prepared.system.programs().is_some();
-    let (summary, source) = if planned.abilities().repeats_exactly {
-        let summary = inspected_summary(&prepared, stop.interrupts(), &mut |trial, record| {
-            inspection = Inspection::of(&prepared, trial, record);
-        });
-        let is_invalid = summary.status == Status::Invalid;
-        let acquitted = is_invalid.then(|| super::blame::acquitted(&prepared, stop.interrupts()));
-        let summary = acquitted.flatten().unwrap_or(summary);
-        // A stored run is judged as `check` judges it.
-        prepared.is_checked_briefly = false;
-        (summary, Source::Simulated(Box::new(prepared)))
-    } else {
-        // The rest of the run may have a kind of failure that is not known yet.
-        prepared.stop_on_violation = !planned.keep_going;
-        let mut settings = planned.fixed.clone();
-        // The whole folder of a passed run is removed.
-        settings.batch.runs = Some(1);
-        let done = attempt_with(prepared.clone(), QUIET, &settings)?;
-        inspection = Inspection::of(&prepared, &done.trial, &done.record);
-        let mut summary = summarize(done.trial.clone(), &done.record);
-        if prepared.system.nodes().max == 1 || planned.fixed.nodes == Some(1) {
-            pass_without_majority(&mut summary);
-        }
-        // A node that crashes at its start also fails the set-up, which must not hide the finding.
-        let status = if summary.status == Status::Invalid {
-            Status::Invalid
-        } else {
-            done.status_in_batch()
-        };
-        (SimSummary { status, ..summary }, Source::Live(Box::new(done)))
-    };
-    inspection.reach.take_if(|_| !teaches);
-    Ok(Tried { candidate, summary, inspection, source })
-}
-
-/// A fault that meets operations but leaves no majority gives its gate no result, because another
-/// run should show service under it. On a single node none can, so the operations suffice.
-fn pass_without_majority(summary: &mut SimSummary) {
-    for gate in &mut summary.shared_gates {
-        if matches!(gate.kind(), GateKind::OperationsUnder(_)) {
-            gate.passed.get_or_insert(true);
-        }
-    }
+    let summary = inspected_summary(&prepared, stop.interrupts(), &mut |trial, record| {
+        inspection = Inspection::of(turn, &prepared, trial, record);
+    });
+    let is_invalid = summary.status == Status::Invalid;
+    let acquitted = is_invalid.then(|| super::blame::acquitted(&prepared, stop.interrupts()));
+    let summary = acquitted.flatten().unwrap_or(summary);
+    // A stored run is judged as `check` judges it.
+    prepared.is_checked_briefly = false;
+    Ok(Tried { candidate, summary, inspection, source: Source::Simulated(Box::new(prepared)) })
 }

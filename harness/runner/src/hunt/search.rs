@@ -11,6 +11,7 @@ mod programs;
 mod reach;
 mod scope;
 mod sequences;
+mod sizes;
 mod storms;
 #[cfg(test)]
 mod tests;
@@ -22,6 +23,8 @@ pub(crate) use memory::Memory;
 pub(crate) use programs::StorageTurn;
 pub(crate) use reach::Reach;
 pub(crate) use scope::{Scope, Target};
+
+use std::collections::BTreeSet;
 
 use tribunal_history::{FaultProfile, Random, Seed};
 
@@ -46,6 +49,8 @@ pub(crate) struct Search {
     usual: PreparedTest,
     workloads: Vec<&'static str>,
     menu: Menu,
+    /// Numbers of nodes with which the system is known to work.
+    sizes: BTreeSet<u16>,
     seed: Seed,
     memory: Memory,
 }
@@ -74,7 +79,8 @@ impl Search {
             None => workload_names(&*usual.system)?,
         };
         let menu = Menu::new(&given, &usual)?;
-        Ok(Search { given, usual, workloads, menu, seed: seed.child("hunt"), memory })
+        let sizes = sizes::stated(&usual);
+        Ok(Search { given, usual, workloads, menu, sizes, seed: seed.child("hunt"), memory })
     }
 
     pub(crate) const fn memory(&self) -> &Memory {

@@ -10,6 +10,7 @@ use crate::evidence::{Evidence, Policy};
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
+use crate::parallel::Pool;
 use crate::plan::PreparedTest;
 use crate::run::sim_summary::summarize;
 use crate::run::{FinishedRun, attempt_with, repeat_simulation, run_log};
@@ -39,14 +40,48 @@ impl Runs {
         Runs { made, needed, ..Runs::default() }
     }
 
-    /// Performs a run. Returns it if it ends the test; only then does it keep a folder.
-    pub(super) fn perform_next(
+    /// Performs runs until none is `missing`. Returns the one that ends the test early; only that
+    /// keeps a folder.
+    pub(super) fn perform(
+        &mut self,
+        mut pool: Pool<()>,
+        (prepared, settings): (&PreparedTest, &Settings),
+        counter: &InterruptCounter,
+        missing: &dyn Fn(&Runs) -> u64,
+    ) -> Result<Option<(FinishedRun, RunLine)>, Failure> {
+        let context = &prepared.context;
+        loop {
+            let running = pool.running().count() as u64;
+            if running < missing(self) && !counter.is_interrupted() && pool.has_room() {
+                let Some(next) = self.next_to_store(prepared.clone(), counter) else { continue };
+                let (number, settings) = (self.made.wrapping_add(running + 1), settings.clone());
+                let position = BatchPosition { number, of: self.needed.max(number), failed: 0 };
+                pool.start((), next, move |next| attempt_with(next, Some(position), &settings));
+            } else if running == 0 {
+                return Ok(None);
+            } else if let Some(ended) = pool.wait() {
+                let (done, number) = (ended.result?, self.made.wrapping_add(1));
+                if ends_test(done.status(), &done.trial) {
+                    self.made = number;
+                    let line = run_log::append_run(context, settings, &done);
+                    return Ok(Some((done, line)));
+                }
+                discard(context, &done.trial.run_id);
+                // The next hunt repeats a run that was cut short.
+                if !counter.is_interrupted() {
+                    context.say(format!("[{number:>3}/{}]  no violation", self.needed.max(number)));
+                    self.add(done.trial, &done.record);
+                }
+            }
+        }
+    }
+
+    /// The next run; `None` if it is a simulation that has passed without a folder.
+    fn next_to_store(
         &mut self,
         mut prepared: PreparedTest,
-        settings: &Settings,
         counter: &InterruptCounter,
-    ) -> Result<Option<(FinishedRun, RunLine)>, Failure> {
-        let context = prepared.context.clone();
+    ) -> Option<PreparedTest> {
         if prepared.cluster.abilities().repeats_exactly {
             prepared.plan.seed = seed_of_run(prepared.plan.seed, self.made);
             for setting in prepared.settings.iter_mut().filter(|it| it.name == "seed") {
@@ -54,28 +89,14 @@ impl Runs {
             }
             let simulated = repeat_simulation(&prepared, counter.interrupts());
             if counter.is_interrupted() {
-                return Ok(None);
+                return None;
             }
             if !ends_test(Status::of_trial(&simulated.trial), &simulated.trial) {
                 self.add(simulated.trial, &simulated.record);
-                return Ok(None);
+                return None;
             }
         }
-        let number = self.made.wrapping_add(1);
-        let of = self.needed.max(number);
-        let done = attempt_with(prepared, Some(BatchPosition { number, of, failed: 0 }), settings)?;
-        if ends_test(done.status(), &done.trial) {
-            self.made = number;
-            let line = run_log::append_run(&context, settings, &done);
-            return Ok(Some((done, line)));
-        }
-        discard(&context, &done.trial.run_id);
-        // The next hunt repeats a run that was cut short.
-        if !counter.is_interrupted() {
-            context.say(format!("[{number:>3}/{of}]  no violation"));
-            self.add(done.trial, &done.record);
-        }
-        Ok(None)
+        Some(prepared)
     }
 
     fn add(&mut self, trial: Trial, record: &Record) {

@@ -1,6 +1,6 @@
 //! Choices for unmodified programs.
 //!
-//! An hour holds about a hundred runs, too few to find good settings by feedback alone. So a round
+//! An hour holds some hundred runs, too few to find good settings by feedback alone. So a round
 //! has one run of each [style](styles::STYLES), and then one variation of a kept run.
 
 mod fault_pool;
@@ -94,14 +94,13 @@ pub(super) fn draw_targeted(
 
 /// Number of nodes; `None` for the usual one.
 fn nodes(search: &Search, style: &Style, round: usize, random: &mut Random) -> Option<u16> {
-    let range = search.usual.system.nodes();
     if search.usual.cluster.has_hosts() {
         None
     } else if style.suits_fewest_nodes && round.is_multiple_of(2) && search.given.nemesis.is_none()
     {
-        Some(range.min)
+        Some(search.fewest_nodes())
     } else {
-        (round > 0 && random.chance(1, 4)).then(|| range.max.min(5).max(range.default))
+        (round > 0 && random.chance(1, 4)).then(|| search.many_nodes())
     }
 }
 

@@ -91,16 +91,18 @@ impl Scope {
     }
 
     /// Plans up to `count` runs for the topics that the hunt has not reached. Those with the fewest
-    /// attempts come first, and among these the `urgent` ones.
+    /// attempts come first, and among these the `urgent` ones. Topics of `running` targets wait.
     pub(crate) fn next_targets(
         &mut self,
         evidence: &Evidence,
         urgent: &BTreeSet<Topic>,
+        running: &[&Target],
         count: u64,
     ) -> Vec<Target> {
         let open = self.attempts.iter().filter(|(_, attempts)| **attempts < ATTEMPTS_MAX);
         let mut open: Vec<Topic> = open.map(|(topic, _)| topic.clone()).collect();
         open.retain(|topic| !evidence.has_reached(topic));
+        open.retain(|topic| running.iter().flat_map(|it| it.topics()).all(|it| it != *topic));
         open.sort_by_key(|topic| (self.attempts[topic], !urgent.contains(topic)));
         let mut targets = Vec::new();
         while (targets.len() as u64) < count

@@ -102,7 +102,7 @@ pub(in crate::hunt::search) fn draw_storage(
     // In the smallest cluster, no copy hides a node's loss.
     let is_small = round.is_multiple_of(2);
     if is_small && !search.usual.cluster.has_hosts() && search.given.nemesis.is_none() {
-        candidate.set("nodes", &search.usual.system.nodes().min);
+        candidate.set("nodes", &search.fewest_nodes());
     }
     STORAGE.draw(&mut candidate, &times, random);
     if family == Power && !is_small {

@@ -46,11 +46,33 @@ fn runs_have_every_workload_and_exactly_the_claimed_families() {
 }
 
 #[test]
+fn the_number_of_nodes_varies_only_if_the_folder_states_it() {
+    let sizes = |given: &Settings| -> std::collections::BTreeSet<u16> {
+        runs(&search(given), 40).iter().map(|run| run.plan.nodes).collect()
+    };
+    let (stated, silent) = (folder("etcd"), tempfile::tempdir().unwrap());
+    assert_eq!(sizes(&stated), [1, 3, 5].into());
+    let text = include_str!("../../../../../../systems/etcd/system.toml");
+    std::fs::write(silent.path().join("system.toml"), text.replace("\nnodes =", "\n#")).unwrap();
+    std::fs::write(silent.path().join("client.py"), "").unwrap();
+    let system = Some(silent.path().display().to_string());
+    assert_eq!(sizes(&Settings { system, ..stated }), [3].into());
+}
+
+#[test]
+fn topics_of_a_running_target_get_no_second_run() {
+    let (mut scope, nothing) = (Scope::of(&search(&folder("etcd"))), Evidence::default());
+    let all = scope.next_targets(&nothing, &[].into(), &[], 100);
+    assert!(scope.next_targets(&nothing, &[].into(), &Vec::from_iter(&all), 1).is_empty());
+    assert_eq!(scope.next_targets(&nothing, &[].into(), &[], 1).len(), 1);
+}
+
+#[test]
 fn the_first_targeted_runs_cover_the_claim() {
     for (name, workloads) in [("etcd", 7), ("redis-single", 4)] {
         let search = search(&folder(name));
         let (mut scope, nothing) = (Scope::of(&search), Evidence::default());
-        let next = || scope.next_targets(&nothing, &[].into(), 1).pop();
+        let next = || scope.next_targets(&nothing, &[].into(), &[], 1).pop();
         let targets: Vec<Target> = std::iter::from_fn(next).take(100).collect();
         assert!(targets.len() <= 3 * (8 + workloads), "attempts without evidence end");
         let runs: Vec<_> =
