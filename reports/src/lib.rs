@@ -51,6 +51,8 @@ pub use figures::run_figures::run_figures;
 pub use figures::run_line::{Ending, run_line};
 pub use grades::{Grade, Grades};
 pub use released::{APPLIED_TWICE, render_html, render_html_with_logs};
+#[doc(hidden)]
+pub use run::bug_report::BugReport;
 pub use run::markdown::summary_markdown;
 pub use run::page::render_graded_html;
 pub use run::terminal::{brief_terminal, terminal};

@@ -1,5 +1,6 @@
 //! Outputs for one run.
 
+pub(crate) mod bug_report;
 pub(crate) mod logs;
 pub(crate) mod markdown;
 pub(crate) mod page;

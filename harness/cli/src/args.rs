@@ -122,7 +122,7 @@ pub(crate) enum Command {
     Report(ReportArgs),
     /// Print the result of a run as Markdown.
     Show(ShowArgs),
-    /// Write the history of a run as EDN, for Elle and Knossos.
+    /// Write a run as EDN for Elle and Knossos, or as a bug report.
     Export(ExportArgs),
     /// Write a folder for your own system.
     New(NewArgs),

@@ -1,4 +1,6 @@
-//! `tribunal export`: writes the history of a run as EDN, for the checkers of other tools.
+//! `tribunal export`: writes a run's history as EDN for other checkers, or an archive for people.
+
+mod archive;
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -21,8 +23,10 @@ const FILE_NAME_MAX: usize = 60;
     before_help = "\x1b[1mExamples:\x1b[0m
   tribunal export latest > history.edn          for Elle, or jepsen.independent
   tribunal export latest --key 3 > 3.edn        one register, for Knossos
-  tribunal export latest --split keys           one file for each key",
-    after_help = "`tribunal help jepsen second-opinions` has the shapes of the operations."
+  tribunal export latest --split keys           one file for each key
+  tribunal export latest --archive bug.tar.gz   a report for the system's maintainers",
+    after_help = "`tribunal help jepsen second-opinions` has the shapes of the operations.
+`tribunal help reporting-bugs` says what an archive holds."
 )]
 pub(crate) struct ExportArgs {
     /// Folder or name of a run, or `latest`.
@@ -34,10 +38,15 @@ pub(crate) struct ExportArgs {
     /// Write one file for each key into this new folder
     #[arg(long, value_name = "DIR", conflicts_with = "key")]
     split: Option<PathBuf>,
+    #[command(flatten)]
+    report: archive::ArchiveArgs,
 }
 
 /// Runs `tribunal export`.
 pub(crate) fn command(cli: &Cli, args: &ExportArgs) -> Result<Exit, Failure> {
+    if let Some(file) = &args.report.archive {
+        return archive::write(cli, &args.report, &args.run, file);
+    }
     if cli.format == Format::Json {
         return Err(usage("export writes only EDN", "the run's history.jsonl is JSON"));
     }

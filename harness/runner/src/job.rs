@@ -2,7 +2,7 @@
 //! cluster. The templates call hidden commands, so an image needs no shell.
 
 mod archive;
-mod carried;
+pub(crate) mod carried;
 mod import;
 mod night;
 mod nightly;

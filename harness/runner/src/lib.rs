@@ -21,12 +21,13 @@
 
 // A module imports only modules that come before it here. A test of the repository checks that.
 //
-// - basics: failure, text, suggest, input, observer, released, export
+// - basics: failure, text, passwords, suggest, input, observer, released, export
 // - inputs: system, workload, settings, clusters, context, suggestions, environment
 // - one run: store, plan, check, run, parallel, doctor, evidence
-// - many runs: regression, shrink, batch, campaign, job, hunt, replay
+// - many runs: regression, shrink, batch, campaign, job, hunt, replay, archive
 // - callers: test, unstable
 
+mod archive;
 mod batch;
 mod campaign;
 mod check;
@@ -48,6 +49,7 @@ mod mutation_tests;
 mod mutator;
 mod observer;
 mod parallel;
+mod passwords;
 mod plan;
 mod regression;
 mod released;

@@ -17,7 +17,7 @@ mod size;
 mod tests;
 
 pub(crate) use needs::needs;
-pub(crate) use regression_file::write_regression;
+pub(crate) use regression_file::{is_private, write_regression};
 pub use result::Shrunk;
 
 use std::time::Duration;

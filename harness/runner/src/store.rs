@@ -4,6 +4,7 @@ pub(crate) mod batch_folder;
 pub(crate) mod bundle;
 pub(crate) mod index;
 pub(crate) mod node_data;
+pub(crate) mod programs;
 pub(crate) mod prune;
 pub(crate) mod shards;
 pub(crate) mod stored;

@@ -1,5 +1,6 @@
 //! Items that the program `tribunal` uses. They may change in any release.
 
+pub use crate::archive::{ArchiveSettings, Archived, archive};
 pub use crate::batch::{EndedBatch, prepare_first, run_batch};
 pub use crate::campaign::{Campaign, CampaignSettings, EndedCampaign, merge};
 pub use crate::clusters::CLUSTERS;
@@ -70,6 +71,11 @@ pub mod keys {
     pub use crate::settings::keys::{
         Field, Key, Kind, OF_JEPSEN, PLURALS, default_number, default_of, named, names,
     };
+}
+
+/// Search for passwords in text.
+pub mod passwords {
+    pub use crate::passwords::{WORD_END, find_passwords, is_secret_name};
 }
 
 /// Files with settings.

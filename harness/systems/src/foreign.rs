@@ -146,6 +146,12 @@ pub trait Foreign: Debug + Sync {
         None
     }
 
+    /// Programs that a run starts on this machine: names in `PATH`, and absolute paths.
+    #[doc(hidden)]
+    fn used_programs(&self, plan: &Plan) -> Vec<String> {
+        self.folder().map(|folder| folder.local_programs(plan)).unwrap_or_default()
+    }
+
     /// Commands that start the system's nodes and clients, with example addresses and without
     /// secrets.
     fn commands(&self, plan: &Plan) -> Vec<String> {

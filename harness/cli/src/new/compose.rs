@@ -5,7 +5,6 @@ mod group;
 mod keys;
 mod lines;
 mod mounts;
-mod passwords;
 mod process;
 mod service;
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Tests of the program from outside: flags, exit codes, files, whole runs.
 
+mod archive;
 mod as_printed;
 mod batch;
 mod bench_peer;

@@ -8,7 +8,7 @@ use crate::input::read_text;
 
 /// These paths, and the neighbours that their `system.toml` names as `{here}/../NAME`. All are
 /// absolute.
-pub(super) fn with_neighbours(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
+pub(crate) fn with_neighbours(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     let mut all = Vec::new();
     for path in paths {
         let path = real(path)?;
@@ -32,7 +32,7 @@ pub(super) fn with_neighbours(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure
 }
 
 /// Absolute path without links.
-pub(super) fn real(path: &Path) -> Result<PathBuf, Failure> {
+pub(crate) fn real(path: &Path) -> Result<PathBuf, Failure> {
     let missing =
         |error| usage(format!("cannot read {}: {error}", path.display()), "check the path");
     path.canonicalize().map_err(missing)

@@ -27,6 +27,7 @@ use crate::run::watchdog::Watchdog;
 use crate::settings::{FullStatus, Settings};
 use crate::store::bundle;
 use crate::store::node_data::DataLimits;
+use crate::store::programs::{PROGRAMS_FILE, UsedPrograms};
 use crate::{clusters, environment};
 
 /// Free disk space that the store needs at the start of a run, in bytes.
@@ -248,6 +249,12 @@ fn bundled(
     prepared: &PreparedTest,
     trace: Option<StoredTrace>,
 ) -> FinishedRun {
+    if let Some(system) = prepared.system.programs()
+        && (done.trial.violations().next().is_some() || done.unrecovered.is_some())
+    {
+        // Without this file, an archive says that the programs were not recorded.
+        let _ = folder.replace_json(PROGRAMS_FILE, &UsedPrograms::of(system, &prepared.plan, true));
+    }
     if done.unsaved.is_none() {
         let written = bundle::write(folder, prepared.stop_on_violation, trace);
         done.unsaved = written.err().map(|error| error.to_string());

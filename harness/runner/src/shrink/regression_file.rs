@@ -75,7 +75,7 @@ pub(crate) fn write_regression(
 }
 
 /// Whether an option has a path or an address of this machine, or perhaps a secret.
-fn is_private(name: &str, value: &str) -> bool {
+pub(crate) fn is_private(name: &str, value: &str) -> bool {
     let name = name.to_lowercase().replace('_', "-");
     value.split([' ', '=', ':', ',']).any(|word| word.starts_with(['/', '~']))
         || SECRET_WORDS.iter().any(|word| name.contains(word))

@@ -105,7 +105,8 @@ impl FolderSystem {
     }
 
     /// Whether the programs of the nodes are in an image or on other machines.
-    pub(super) fn runs_elsewhere(&self, plan: &Plan) -> bool {
+    #[doc(hidden)]
+    pub fn runs_elsewhere(&self, plan: &Plan) -> bool {
         self.uses_image(plan) || self.is_remote(plan)
     }
 
@@ -196,7 +197,12 @@ impl FolderSystem {
     }
 
     /// Text for a program that belongs to no node.
-    fn fill_for_client(&self, text: &Template, plan: &Plan, with_environment: bool) -> String {
+    pub(super) fn fill_for_client(
+        &self,
+        text: &Template,
+        plan: &Plan,
+        with_environment: bool,
+    ) -> String {
         let context = example_context(&self.described.ports, plan.nodes);
         let options = self.option_values(plan);
         let values = Values {

@@ -19,6 +19,7 @@ mod problem;
 mod processes;
 mod ranges;
 mod ready;
+mod requirements;
 mod spanned;
 mod steps;
 mod template;

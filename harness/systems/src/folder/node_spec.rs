@@ -48,6 +48,13 @@ pub(super) fn node_spec(
 
 /// Values of the environment variables that the description names.
 pub(super) fn secrets(described: &Description) -> Vec<String> {
+    let containers = described.groups.iter().filter_map(|group| group.container.as_ref());
+    let values = variables(described).into_iter().filter_map(|name| std::env::var(name).ok());
+    values.chain(containers.flat_map(|it| it.secrets.clone())).collect()
+}
+
+/// Environment variables that the description names.
+pub(super) fn variables(described: &Description) -> Vec<String> {
     let process = |process: &Process| {
         let env = process.env.iter().map(|(_, text)| text);
         let ready = match &process.ready {
@@ -75,15 +82,12 @@ pub(super) fn secrets(described: &Description) -> Vec<String> {
     let texts: Vec<Template> =
         described.processes.iter().flat_map(process).chain(client).chain(commands).collect();
     let containers = described.groups.iter().filter_map(|group| group.container.as_ref());
-    let texts = texts.iter().chain(containers.clone().flat_map(Container::templates));
+    let texts = texts.iter().chain(containers.flat_map(Container::templates));
     let names = texts.flat_map(Template::placeholders).filter_map(|it| match it {
         Placeholder::Environment(name) => Some(name),
         _ => None,
     });
-    names
-        .filter_map(|name| std::env::var(name).ok())
-        .chain(containers.flat_map(|it| it.secrets.clone()))
-        .collect()
+    names.cloned().collect()
 }
 
 /// Files to write before this start. Texts for the same path are joined.

@@ -28,19 +28,14 @@ impl NodeCommand {
     /// # Errors
     /// If the program does not exist or cannot be executed.
     pub(super) fn parse(text: &str) -> Result<NodeCommand, FolderError> {
-        let listed = serde_json::from_slice::<Vec<String>>(text.as_bytes());
-        let words: Vec<&str> = match &listed {
-            Ok(words) => words.iter().map(String::as_str).collect::<Vec<_>>(),
-            _ if Path::new(text).is_file() => vec![text],
-            _ => text.split_whitespace().collect::<Vec<_>>(),
-        };
+        let words = maelstrom_words(text, Path::new(""));
         let Some((program, args)) = words.split_first() else {
             return Err(error(text, "the program is missing", "write --maelstrom ./node"));
         };
         let program = find(program)?;
-        let absolute = |arg: &&str| match std::path::absolute(arg) {
+        let absolute = |arg: &String| match std::path::absolute(arg) {
             Ok(path) if path.exists() => path.display().to_string(),
-            _ => (*arg).to_owned(),
+            _ => arg.clone(),
         };
         let args: Vec<String> = args.iter().map(absolute).collect();
         let digest = digest(&program, &args);
@@ -50,6 +45,15 @@ impl NodeCommand {
     /// The command line, for users.
     pub(super) fn line(&self) -> String {
         command_line(&self.program.display().to_string(), &self.args)
+    }
+}
+
+/// Words of a command line whose relative paths begin in `directory`.
+pub fn maelstrom_words(text: &str, directory: &Path) -> Vec<String> {
+    match serde_json::from_slice(text.as_bytes()) {
+        Ok(words) => words,
+        _ if directory.join(text).is_file() => vec![text.to_owned()],
+        _ => text.split_whitespace().map(str::to_owned).collect(),
     }
 }
 

@@ -24,6 +24,7 @@ use tribunal_nodes::NodeCount;
 
 use self::callers::MaelstromCallers;
 use self::command::NodeCommand;
+pub use self::command::maelstrom_words;
 use self::topology::Topology;
 use self::workload::{MaelstromWorkload, WORKLOADS};
 use crate::System;
@@ -210,6 +211,10 @@ impl Foreign for MaelstromSystem {
     fn default_nemesis(&self, nodes: u16) -> &'static str {
         // Few programs written for Maelstrom store their state on disk, so a kill would lose it.
         if nodes == 1 { "none" } else { "partition" }
+    }
+
+    fn used_programs(&self, _: &Plan) -> Vec<String> {
+        vec![self.command.program.display().to_string()]
     }
 
     fn commands(&self, plan: &Plan) -> Vec<String> {

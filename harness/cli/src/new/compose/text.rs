@@ -1,11 +1,10 @@
 //! Texts of a Compose file, with variables such as `${PORT:-80}`.
 
-use super::passwords::{find_passwords, is_secret_name};
+pub(super) use tribunal_runner::unstable::passwords::WORD_END;
+use tribunal_runner::unstable::passwords::{find_passwords, is_secret_name};
 
 /// Stands for a variable in [`Text::plain`].
 pub(super) const VARIABLE: char = '\u{1}';
-/// Ends each word of a command in [`Text::plain`], so that flags are seen with their values.
-pub(super) const WORD_END: char = '\0';
 
 /// A text, with its variables set apart.
 #[derive(Default)]

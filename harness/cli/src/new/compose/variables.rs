@@ -6,7 +6,8 @@ use std::ops::Range;
 use serde_json::Value;
 
 use super::config::{entries, items, scalar};
-use super::passwords::{find_passwords, is_secret_name};
+use tribunal_runner::unstable::passwords::{find_passwords, is_secret_name};
+
 use super::text::{Text, VARIABLE, Variable, WORD_END};
 
 /// Minimum length of a password that is also looked for where nothing announces it.

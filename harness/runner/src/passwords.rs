@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use super::text::WORD_END;
+/// Ends each word of a command in [`Text::plain`], so that flags are seen with their values.
+pub const WORD_END: char = '\0';
 
 /// Endings of a word in the name of a secret, as in `PGPASSWORD` or `--requirepass`.
 const SECRET_WORDS: &str = "password passwd passphrase pass pwd pw secret token key credential credentials cookie auth salt";
@@ -30,7 +31,7 @@ fn is_listed(list: &str, word: &str) -> bool {
 }
 
 /// Whether a variable or flag with this name and value holds a secret.
-pub(super) fn is_secret_name(name: &str, value: &str) -> bool {
+pub fn is_secret_name(name: &str, value: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let words = name.rsplit(|c: char| !c.is_ascii_alphabetic());
     // The last telling word decides: `USER_PASSWORD`, but not `PASSWORD_FILE`.
@@ -43,7 +44,7 @@ pub(super) fn is_secret_name(name: &str, value: &str) -> bool {
 }
 
 /// Places of passwords: in URLs, after `NAME=` or `NAME:`, and after flags.
-pub(super) fn find_passwords(text: &str) -> Vec<Range<usize>> {
+pub fn find_passwords(text: &str) -> Vec<Range<usize>> {
     let is_of_name = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     let flags: Vec<_> =
         SHORT_FLAGS.iter().filter(|it| text.contains(it.0)).map(|it| it.1).collect();
