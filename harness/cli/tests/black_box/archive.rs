@@ -120,7 +120,7 @@ fn a_simulation_repeats_before_and_after_shrinking() {
     call(&sender, SIMULATION).exits(1);
     let whole = Received::from(&sender, "latest");
     whole.says("The plan is not shrunk");
-    call(&sender, "shrink latest").exits(1);
+    call(&sender, "shrink latest --time-limit 3s").exits(1);
     let original = whole.result["run"].as_str().unwrap();
     let small = Received::from(&sender, original);
     small.says(&format!("The plan is shrunk from run {original}"));
@@ -175,6 +175,15 @@ fn a_long_log_keeps_its_start_and_the_violation() {
     received.says("stdout.log: all but its beginning");
 }
 
+#[test]
+fn versions_and_digests_are_the_recorded_ones() {
+    let sender = Tribunal::new();
+    call(&sender, SIMULATION).exits(1);
+    let recorded = sender.store().join("latest/programs.json");
+    fs::copy(format!("{STORED}/../programs.json"), recorded).unwrap();
+    Received::from(&sender, "latest").says("| etcd | etcd Version: 3.4.23 | a45de16600eafc57");
+}
+
 fn leaky_folder() -> Tribunal {
     let sender = Tribunal::new();
     call(&sender, "new system kv").exits(0);
@@ -182,9 +191,10 @@ fn leaky_folder() -> Tribunal {
     for (name, content) in [
         ("kv/system.toml", SYSTEM),
         ("kv/server.py", &server),
-        ("kv/.env", "\u{feff}DB_PASSWORD=Quokka-dotenv\r\n"),
+        ("kv/.env", "\u{feff}DB_PASSWORD=Quokka-dotenv\r\nSHOP_KEY=Quokka-0123456789\r\n"),
         ("kv/tls.pem", "-----BEGIN PRIVATE KEY-----\nQuokka-key\n-----END PRIVATE KEY-----\n"),
         ("kv/db.conf", "port 1\r\nrequirepass Quokka-conf\r\nurl db://me:Quokka-url@db\r\n"),
+        ("kv/a.go", "password := \"Quokka-go\"\ntoken := lease.Token\nkey := \"name\"\n"),
         ("kv/dump.rdb", "\0Quokka-data"),
         ("kv/notes.txt", "Quokka-notes"),
         ("kv/test.key", "made for this test"),
@@ -224,6 +234,8 @@ fn slow_test_a_folder_repeats_without_its_secrets() {
     }
     assert!(!text(&received.path("run/run.json")).contains("Z§"));
     assert!(text(&received.path("run/nodes/n1/stdout.log")).ends_with("last words\n"));
+    let code = "password := \"[secret]\"\ntoken := lease.Token\nkey := \"name\"\n";
+    assert_eq!(text(&received.path("system/kv/a.go")), code);
     assert!(received.path("system/kv/test.key").exists());
     assert!(!received.path("run/nodes/n1/data").exists());
 

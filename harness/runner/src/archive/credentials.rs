@@ -22,6 +22,10 @@ const CODE_EXTENSIONS: &str =
     "py rs go js mjs ts rb java kt scala clj c h cc cpp cs ex exs erl lua pl php zig md";
 /// Numbers with fewer digits are settings, such as the size of a token bucket.
 const DIGITS_MIN: usize = 6;
+/// Length from which any word of a variable's name can mark its value as a secret.
+const LONG_BYTES_MIN: usize = 16;
+/// Forms of `=` in typed languages.
+const ASSIGNMENTS: [&str; 6] = [":=", "=>", ": str =", ": &str =", ": string =", " string ="];
 /// Length above which a line is not searched.
 const LINE_BYTES_MAX: usize = 16 << 10;
 
@@ -46,7 +50,11 @@ pub(super) fn is_credential(name: &str, value: &str) -> bool {
     let letters = name.to_lowercase().replace(|it: char| !it.is_ascii_alphabetic(), "");
     // The shell's directories, and the name of a cluster of etcd.
     let is_harmless = is_listed("PWD OLDPWD", name) || letters.ends_with("clustertoken");
-    NAME_ENDINGS.split(' ').any(|ending| letters.ends_with(ending))
+    // Such as STRIPE_KEY or SECRET_KEY_BASE.
+    let is_long_variable = !name.contains(char::is_lowercase)
+        && value.len() >= LONG_BYTES_MIN
+        && !value.starts_with('/');
+    (is_long_variable || NAME_ENDINGS.split(' ').any(|ending| letters.ends_with(ending)))
         && is_secret_name(name, value)
         && !is_harmless
         && !is_small_number(value)
@@ -65,7 +73,7 @@ pub(super) fn has_private_key(text: &str) -> bool {
 /// Secrets that a text spells out.
 pub(super) fn literals(text: &str, is_code: bool) -> Vec<String> {
     let text = joined_words(&joined_words(text.trim_start_matches('\u{feff}'), '"'), '\'');
-    let text = text.replace('\t', " ");
+    let text = ASSIGNMENTS.iter().fold(text.replace('\t', " "), |text, it| text.replace(it, "="));
     let mut found = Vec::new();
     for line in text.lines().map(str::trim).filter(|line| line.len() <= LINE_BYTES_MAX) {
         for place in find_passwords(line) {
