@@ -439,14 +439,14 @@ impl NodeProcess for ContainerProcess {
     }
 
     fn lines_so_far(&self) -> String {
-        self.stderr.tail()
+        LogCapture::both_tails(&self.stdout, &self.stderr)
     }
 
     fn last_lines(&mut self) -> BoxFuture<'_, String> {
         Box::pin(async {
             // At the deadline, return the lines read so far.
             let _ = timeout(LAST_LINES_TIMEOUT, &mut self.capturing).await;
-            self.stderr.tail()
+            LogCapture::both_tails(&self.stdout, &self.stderr)
         })
     }
 }

@@ -22,6 +22,7 @@ use crate::export::ExportArgs;
 use crate::hunt::HuntArgs;
 use crate::job::JobArgs;
 use crate::list::ListArgs;
+use crate::logs::LogsArgs;
 use crate::maelstrom::{MaelstromArgs, with_maelstrom_words};
 use crate::manual::{HelpArgs, ManArgs};
 use crate::new::NewArgs;
@@ -122,6 +123,8 @@ pub(crate) enum Command {
     Report(ReportArgs),
     /// Print the result of a run as Markdown.
     Show(ShowArgs),
+    /// Merge the logs of a run, and rank the lines that stand out.
+    Logs(LogsArgs),
     /// Write a run as EDN for Elle and Knossos, or as a bug report.
     Export(ExportArgs),
     /// Write a folder for your own system.

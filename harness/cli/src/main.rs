@@ -22,6 +22,7 @@ mod interrupts;
 mod job;
 mod launch;
 mod list;
+mod logs;
 mod maelstrom;
 mod manual;
 #[cfg(test)]
@@ -168,6 +169,7 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
         Command::Explore(args) => explore::command(cli, args),
         Command::Report(args) => report::command(cli, args),
         Command::Export(args) => export::command(cli, args),
+        Command::Logs(args) => logs::command(cli, args),
         Command::Show(args) => show::command(cli, args),
         Command::Shrink(args) => shrink::command(cli, args),
         Command::Replay(args) => replay::command(cli, args),
@@ -209,6 +211,7 @@ fn starts_threads(command: &Command) -> bool {
         // small one. It reports a missing thread when it needs it.
         Command::Check(_)
         | Command::Report(_)
+        | Command::Logs(_)
         | Command::Show(_)
         | Command::Export(_)
         | Command::List(_)

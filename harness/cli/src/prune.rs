@@ -43,11 +43,14 @@ fn print(pruned: &Pruned) {
     for RemovedItem { name, bytes } in &pruned.runs {
         output::line(format!("{verb} {name}   {}", size(*bytes)));
     }
+    if pruned.log_profiles > 0 {
+        output::line(format!("{verb} profiles of logs: {}", pruned.log_profiles));
+    }
     for FailedRemoval { name, reason } in &pruned.stay {
         output::line(format!("left     {name}: {reason}"));
     }
     let stays = !pruned.left.is_empty() || !pruned.stay.is_empty();
-    if pruned.runs.is_empty() && pruned.removed.is_empty() {
+    if pruned.runs.is_empty() && pruned.removed.is_empty() && pruned.log_profiles == 0 {
         output::line(if stays { "nothing was removed" } else { "nothing to remove" });
     } else {
         output::line(format!("{} runs and batches, {}", pruned.runs.len(), size(pruned.freed)));

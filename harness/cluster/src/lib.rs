@@ -64,6 +64,8 @@ pub use gap::Gap;
 pub use interpreter::Interpreter;
 pub use ledger::{LEDGER_FILE, Ledger, LedgerContent, LedgerEntry};
 #[doc(hidden)]
+pub use live::LOG_CUT_NOTICE;
+#[doc(hidden)]
 pub use live::own_faults;
 pub use live::{
     DISK_IS_FULL, End, Equipment, Host, HostSetup, Launcher, Links, LiveCluster, LiveOptions,

@@ -5,6 +5,7 @@ mod causes;
 pub(crate) mod claims;
 mod grades;
 mod live_cluster;
+pub(crate) mod logs;
 pub(crate) mod memory;
 mod message_diagram;
 mod post_run;

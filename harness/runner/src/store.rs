@@ -3,6 +3,7 @@
 pub(crate) mod batch_folder;
 pub(crate) mod bundle;
 pub(crate) mod index;
+pub(crate) mod log_profiles;
 pub(crate) mod node_data;
 pub(crate) mod programs;
 pub(crate) mod prune;

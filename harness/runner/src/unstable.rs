@@ -18,6 +18,7 @@ pub use crate::regression::{Retested, run_regression};
 #[cfg(feature = "schema")]
 pub use crate::released::schedule_file::WrittenSchedule;
 pub use crate::replay::{ReplaySettings, replay};
+pub use crate::run::logs::log_report;
 pub use crate::run::sim::trace;
 pub use crate::run::{FinishedRun, prepare_run, report_page, run, workload_and_nemesis};
 pub use crate::settings::threshold::Threshold;

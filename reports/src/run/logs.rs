@@ -16,8 +16,10 @@ const FILE_BYTES_MAX: usize = 128 << 10;
 const BYTES_MAX: usize = 1 << 20;
 /// Maximum number of forbidden log lines, and of process exits.
 const ROWS_MAX: usize = 20;
-/// Maximum number of lines that the summary has of a crashed program.
-const LAST_LINES_MAX: usize = 10;
+/// Maximum number of lines that the summary has of a crashed node: both outputs of two programs.
+const LAST_LINES_MAX: usize = 26;
+/// Maximum length of such a line, in characters. Clusters keep as many.
+const LAST_LINE_CHARS_MAX: usize = 4_000;
 
 /// Last lines of a log file.
 pub(crate) struct LogView {
@@ -131,7 +133,8 @@ pub(crate) fn last_lines(trial: &Trial, record: &Record) -> Vec<String> {
     };
     let Some((heading, text)) = crash.or(check).or_else(error) else { return Vec::new() };
     let lines = text.lines().skip(text.lines().count().saturating_sub(LAST_LINES_MAX));
-    std::iter::once(heading).chain(lines.map(|line| format!("  {}", clean(line, 200)))).collect()
+    let lines = lines.map(|line| format!("  {}", clean(line, LAST_LINE_CHARS_MAX)));
+    std::iter::once(heading).chain(lines).collect()
 }
 
 fn note_cut(count: usize, what: &str, cuts: &mut Vec<String>) {

@@ -8,6 +8,8 @@ use crate::faults::view::fault_views;
 use crate::figures::statistics::Statistics;
 use crate::grades::Grades;
 use crate::grades::value_page::ValuePage;
+use crate::logs::LogReport;
+use crate::logs::view::LogPage;
 use crate::policy::policy;
 use crate::run::logs::{self, ExitView, LogView, MatchView};
 use crate::run::rows::Row;
@@ -22,10 +24,12 @@ use crate::violation::space_time::{self, SpaceTime};
 
 const STYLE: &str = concat!(
     include_str!("../../assets/page.css"),
+    include_str!("../../assets/logs.css"),
     include_str!("../../assets/timeline/timeline.css")
 );
 const SCRIPT: &str = concat!(
     include_str!("../../assets/page.js"),
+    include_str!("../../assets/logs.js"),
     include_str!("../../assets/timeline/run_data.js"),
     include_str!("../../assets/timeline/strips.js"),
     include_str!("../../assets/timeline/controls.js"),
@@ -91,6 +95,7 @@ struct Page<'a> {
     matches: Vec<MatchView>,
     exits: Vec<ExitView>,
     logs: Vec<LogView>,
+    log_page: Option<LogPage>,
     commands: Vec<Fact>,
     seed: String,
     deterministic: bool,
@@ -106,6 +111,7 @@ impl Page<'_> {
     fn contents(&self) -> Vec<(&'static str, &'static str)> {
         let sections = [
             ("verdict", "Verdict", true),
+            ("clues", "Clues", self.log_page.as_ref().is_some_and(LogPage::has_clues)),
             ("counterexample-1", "Counterexample", !self.counterexamples.is_empty()),
             ("grades", "Grades", !self.summary.grades.is_empty()),
             ("follow", "Follow a value", self.follow.is_some()),
@@ -156,6 +162,17 @@ pub fn render_graded_html(
     log_lines: &[(Nanos, NodeId, String)],
     grades: Option<&Grades>,
 ) -> String {
+    render_run_html(trial, record, log_lines, grades, None)
+}
+
+/// As [`render_graded_html`], with the merged logs and their clues.
+pub fn render_run_html(
+    trial: &Trial,
+    record: &Record,
+    log_lines: &[(Nanos, NodeId, String)],
+    grades: Option<&Grades>,
+    log_report: Option<&LogReport>,
+) -> String {
     let faults = fault_views(trial, record);
     let summary = Summary::new(trial, record, &faults);
     let mut cuts = summary.cuts.clone();
@@ -192,6 +209,7 @@ pub fn render_graded_html(
         matches: logs::matches(&record.log_matches, &mut cuts),
         exits: logs::exits(trial, &mut cuts),
         logs: logs::logs(&trial.logs, &mut cuts),
+        log_page: log_report.and_then(|it| LogPage::new(it, trial.plan.nodes)),
         commands: pairs(&trial.commands, COMMANDS_MAX, "commands", &mut cuts),
         seed: trial.plan.seed.to_string(),
         deterministic: trial.plan.cluster == "sim",

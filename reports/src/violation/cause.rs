@@ -92,7 +92,10 @@ fn rule_text(finding: &Finding) -> String {
 }
 
 /// Nodes on which the violation shows, each with the names of the operations that it answered.
-fn nodes((trial, record): (&Trial, &Record), finding: &Finding) -> Vec<(NodeId, Vec<String>)> {
+pub(crate) fn nodes(
+    (trial, record): (&Trial, &Record),
+    finding: &Finding,
+) -> Vec<(NodeId, Vec<String>)> {
     let mut nodes: Vec<(NodeId, Vec<String>)> = Vec::new();
     let mut add = |node: NodeId, name: Option<String>| {
         let known = nodes.iter().position(|it| it.0 == node).unwrap_or(nodes.len());

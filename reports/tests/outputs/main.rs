@@ -14,6 +14,7 @@ mod browser_store;
 mod causes;
 mod golden;
 mod hostile;
+mod logs;
 mod messages;
 mod packets;
 mod page;

@@ -5,7 +5,7 @@ use clap::Command;
 /// Titles of the groups, with their commands. The last group also has all other commands.
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Test a system", &["demo", "run", "hunt", "maelstrom", "campaign", "job", "explore", "new"]),
-    ("Examine a run", &["check", "show", "report", "replay", "shrink", "export"]),
+    ("Examine a run", &["check", "show", "logs", "report", "replay", "shrink", "export"]),
     ("Manage recorded runs", &["serve", "index", "merge", "clean"]),
     ("About Tribunal", &["help", "list", "doctor"]),
 ];

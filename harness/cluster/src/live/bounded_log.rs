@@ -22,6 +22,9 @@ const TIMES_INTERVAL: Duration = Duration::from_millis(1);
 /// Maximum number of lines of [`ArrivalTimes`]. A full log with lines of 32 bytes has as many.
 const TIMES_MAX: usize = 1 << 19;
 
+/// Beginning of the line that stands for the middle of a log.
+pub const LOG_CUT_NOTICE: &str = "[tribunal: the log is cut here:";
+
 /// Maximum number of lines that stay of the middle.
 const KEPT_LINES_MAX: usize = 100;
 /// Maximum number of bytes that stay on each side of the text for which a line is kept.
@@ -168,7 +171,7 @@ impl BoundedLog {
         let removed_bytes = self.removed_bytes() + middle.len() as u64;
         let notice_start = notice.start + new.len();
         let text = format!(
-            "[tribunal: the log is cut here: of {removed_bytes} bytes, only lines that make the \
+            "{LOG_CUT_NOTICE} of {removed_bytes} bytes, only lines that make the \
              run invalid are kept, above this one]\n"
         );
         new.extend_from_slice(text.as_bytes());

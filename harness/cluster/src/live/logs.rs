@@ -24,7 +24,9 @@ const UNFINISHED_BYTES_MAX: usize = 64 * 1024;
 const TAIL_LINES_MAX: usize = 10;
 /// Maximum length of a line that is kept for messages, in characters. The rest of the line is
 /// dropped.
-const LINE_CHARS_MAX: usize = 500;
+const LINE_CHARS_MAX: usize = 4_000;
+/// Number of lines of standard output in a message that also quotes standard error.
+const STDOUT_LINES_MAX: usize = 3;
 
 /// Last lines of a stream, and whether the awaited text has arrived.
 struct LastLines {
@@ -183,6 +185,19 @@ impl LogCapture {
     /// Last lines, including an unfinished one.
     pub fn tail(&self) -> String {
         lock(&self.0).lines.tail()
+    }
+
+    /// Last lines of both outputs of a process, because either may say why it ended. If both have
+    /// lines, those of standard output come first and are marked.
+    #[doc(hidden)]
+    pub fn both_tails(stdout: &LogCapture, stderr: &LogCapture) -> String {
+        let (printed, errors) = (stdout.tail(), stderr.tail());
+        if errors.trim().is_empty() {
+            return printed;
+        }
+        let printed: Vec<&str> = printed.lines().filter(|it| !it.trim().is_empty()).collect();
+        let last = printed[printed.len().saturating_sub(STDOUT_LINES_MAX)..].iter();
+        last.map(|line| format!("stdout: {line}\n")).chain([errors]).collect()
     }
 }
 

@@ -30,6 +30,7 @@ pub(crate) mod step_runner;
 mod supported;
 mod text;
 
+pub use bounded_log::LOG_CUT_NOTICE;
 pub use equipment::Equipment;
 pub use full_disk::{DISK_IS_FULL, room};
 pub use host::{End, Host, HostSetup, Launcher, Links, Loss, NodePlacement, NodeProcess};

@@ -148,7 +148,7 @@ impl Launched {
         self.process.expect_kill();
     }
 
-    /// Last lines of standard error so far or, if there are none, of standard output.
+    /// Last lines of standard output and error so far.
     pub(super) fn either_tail(&self) -> String {
         self.output.either_tail()
     }

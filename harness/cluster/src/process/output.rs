@@ -109,10 +109,9 @@ impl ProcessOutput {
         self.stderr.tail()
     }
 
-    /// Last lines of standard error so far or, if there are none, of standard output.
+    /// Last lines of standard output and error so far.
     pub fn either_tail(&self) -> String {
-        let errors = self.stderr.tail();
-        if errors.is_empty() { self.stdout.tail() } else { errors }
+        LogCapture::both_tails(&self.stdout, &self.stderr)
     }
 
     /// Waits a short time for the remaining output of a process that has ended.

@@ -1,5 +1,6 @@
 //! Summary of a run: counts, gates and health.
 
+mod client_errors;
 mod fault_gates;
 mod gate;
 mod live_gates;
@@ -8,7 +9,7 @@ use std::collections::BTreeMap;
 
 use tribunal_cluster::launching::Loss;
 use tribunal_history::{
-    Check, ExitRecord, FaultProfile, Function, GateKind, Nanos, NodeId, Outcome, PhaseSpan,
+    Check, ExitRecord, FaultProfile, Function, GateKind, History, Nanos, NodeId, Outcome, PhaseSpan,
 };
 
 use super::Run;
@@ -141,18 +142,33 @@ impl RunSummary {
 
 impl Run {
     /// Adds the [obstacles](tribunal_cluster::Cluster::obstacles) of a cluster. They explain why a
-    /// gate or the set-up failed, so their remedy replaces the advice to run longer.
-    pub(crate) fn explain_by(&self, obstacles: Vec<Check>, summary: &mut RunSummary) {
+    /// gate or the set-up failed, so their remedy replaces the advice to run longer. Without
+    /// any, the clients' errors in `history` explain a lack of successes.
+    pub(crate) fn explain_by(
+        &self,
+        obstacles: Vec<Check>,
+        history: &History,
+        summary: &mut RunSummary,
+    ) {
         if let Some(obstacle) = obstacles.first() {
-            summary.gates = self.gate_checks(Some(obstacle));
+            summary.gates = self.gate_checks(Some(obstacle), None);
             if let Some(error) = &mut summary.harness_error {
                 error.push_str(&format!("; {}", obstacle.remedy));
+            }
+        } else if let Some(lacking) = self.gates.lacking()
+            && let Some(advice) =
+                client_errors::advice(history, (self.counts.ok > 0).then_some(lacking))
+        {
+            // Only the advice changes, so that the verdict cannot.
+            let advised = summary.gates.iter_mut().zip(self.gate_checks(None, Some(advice)));
+            for (gate, new) in advised.filter(|(gate, new)| gate.name == new.name) {
+                gate.remedy = new.remedy;
             }
         }
         summary.health.extend(obstacles);
     }
 
-    fn gate_checks(&self, obstacle: Option<&Check>) -> Vec<Check> {
+    fn gate_checks(&self, obstacle: Option<&Check>, error_advice: Option<String>) -> Vec<Check> {
         let is_scripted = self.threads.is_scripted();
         let mut gates = vec![self.functions_gate()];
         for name in self.faults.names() {
@@ -168,6 +184,15 @@ impl Run {
             gates.extend(self.roles_gate());
             gates.push(self.final_reads_gate());
         }
+        if let Some(advice) = error_advice {
+            gates[0].remedy = Remedy::Specific(advice);
+            // Where nothing succeeds, more time passes no other gate either.
+            for gate in &mut gates {
+                if self.counts.ok == 0 && !matches!(gate.remedy, Remedy::Specific(_)) {
+                    (gate.remedy, gate.hint) = (Remedy::Specific(String::new()), None);
+                }
+            }
+        }
         gates.into_iter().map(|gate| gate.into_check(is_scripted, obstacle)).collect()
     }
 
@@ -178,7 +203,7 @@ impl Run {
         health.extend(self.live.iter().flat_map(|live| self.exercise_rows(live)));
         RunSummary {
             phases: self.phases.spans.clone(),
-            gates: self.gate_checks(None),
+            gates: self.gate_checks(None, None),
             health,
             exits: self.exits.clone(),
             counts: self.counts.clone(),

@@ -30,6 +30,14 @@ const FATAL_TEXTS: &[&str] = &["panicked at", "fatal:", "FATAL", "assertion fail
 const LOGS: &[&str] = &["stderr.log", "stdout.log"];
 
 impl RunFolder {
+    /// Gives each line of the nodes' logs, file by file, with its time if that is recorded.
+    #[doc(hidden)]
+    pub fn each_log_line(&self, nodes: u16, take: &mut dyn FnMut(NodeId, Option<Nanos>, &str)) {
+        for (node, file) in logs(nodes) {
+            each_timed_line(&self.path().join(file), &mut |line, time| take(node, time, line));
+        }
+    }
+
     /// Texts that indicate a crash in the logs of this run's nodes.
     pub(crate) fn fatal_texts(&self) -> Vec<String> {
         let named = self.trial().ok().and_then(|trial| trial.fatal_texts);

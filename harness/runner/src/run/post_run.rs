@@ -1,7 +1,6 @@
 //! Checks a finished run and writes its files.
 
 use std::any::Any;
-use std::borrow::Cow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
@@ -11,14 +10,13 @@ use tribunal_cluster::{ClusterError, DISK_IS_FULL};
 use tribunal_engine::{
     Evidence, Obligations, RunFolder, RunOutput, Stall, judge_run, timed_log_lines,
 };
-use tribunal_history::{
-    FaultFamily, GateKind, Nanos, NodeEvent, Phase, Record, RunState, Status, Trial,
-};
-use tribunal_reports::{Grades, junit, render_graded_html, summary_markdown};
+use tribunal_history::{FaultFamily, GateKind, Nanos, Phase, Record, RunState, Status, Trial};
+use tribunal_reports::logs::{Profile, render_run_html};
+use tribunal_reports::{Grades, junit, summary_markdown};
 
-use super::FinishedRun;
 use super::grades::graded;
 use super::message_diagram::routed_messages;
+use super::{FinishedRun, logs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::PreparedTest;
@@ -144,7 +142,7 @@ pub(super) fn save(mut trial: Trial, record: Record, folder: &RunFolder) -> Fini
     trial.health.extend(grades.as_ref().map(Grades::rows).unwrap_or_default());
     crate::settings::threshold::measure(&mut trial, &record, grades.as_ref());
     let name = report_name(&trial);
-    let page = page(folder, &trial, &record, grades.as_ref());
+    let (page, profile) = page(folder, &trial, &record, grades.as_ref());
     let summary = summary_markdown(&trial, &record);
     // Write the verdict first. If the disk is full, the page can be rendered later from the other
     // files.
@@ -154,6 +152,9 @@ pub(super) fn save(mut trial: Trial, record: Record, folder: &RunFolder) -> Fini
         .and_then(|()| folder.replace(&name, page.as_bytes()))
         .and_then(|()| folder.replace("junit.xml", junit(&trial, &record).as_bytes()))
         .and_then(|()| folder.replace("summary.md", summary.as_bytes()));
+    if let Some(profile) = &profile {
+        logs::keep(folder, profile);
+    }
     let report = folder.path().join(name);
     let unsaved = written.err().map(|error| error.to_string());
     FinishedRun {
@@ -247,20 +248,21 @@ pub(super) fn panicked(
 
 /// Page of a run, with the log lines around its first violation, or around its end.
 pub fn report_page(folder: &RunFolder, trial: &Trial, record: &Record) -> String {
-    page(folder, trial, record, graded(folder, trial, record).as_ref())
+    page(folder, trial, record, graded(folder, trial, record).as_ref()).0
 }
 
-fn page(folder: &RunFolder, trial: &Trial, record: &Record, grades: Option<&Grades>) -> String {
+/// Also returns the profile of the logs, which the page has counted.
+fn page(
+    folder: &RunFolder,
+    trial: &Trial,
+    record: &Record,
+    grades: Option<&Grades>,
+) -> (String, Option<Profile>) {
     let around = trial.violations().find_map(|it| it.at).unwrap_or(Nanos::MAX);
-    let (mut record, roles) = (Cow::Borrowed(record), folder.sampled_roles());
-    if !roles.is_empty() {
-        let events = &mut record.to_mut().node_events;
-        events.extend(roles);
-        events.sort_by_cached_key(
-            |(NodeEvent::Note { time, .. } | NodeEvent::State { time, .. })| *time,
-        );
-    }
-    render_graded_html(trial, &record, &timed_log_lines(folder, trial.plan.nodes, around), grades)
+    let record = logs::with_roles(folder, record);
+    let (report, profile) = logs::for_page(folder, trial, &record).unzip();
+    let lines = timed_log_lines(folder, trial.plan.nodes, around);
+    (render_run_html(trial, &record, &lines, grades, report.as_ref()), profile)
 }
 
 #[cfg(test)]

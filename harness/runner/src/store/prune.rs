@@ -10,6 +10,7 @@ use tribunal_engine::{
 use tribunal_history::{Nanos, RunState, Trial};
 
 use crate::environment;
+use crate::store::log_profiles;
 
 /// Result of removing old runs.
 #[derive(Debug, Default, Serialize)]
@@ -22,6 +23,8 @@ pub struct Pruned {
     pub runs: Vec<RemovedItem>,
     /// Old runs and batches that could not be removed.
     pub stay: Vec<FailedRemoval>,
+    /// Number of profiles of logs that were removed.
+    pub log_profiles: u64,
     /// Number of bytes freed.
     pub freed: u64,
     /// Whether this was a dry run, which removes nothing.
@@ -68,7 +71,30 @@ pub fn prune(store: &Path, age: Nanos, pruned: &mut Pruned) -> Result<(), StoreE
     for batch in batches.iter().filter(|batch| !batch.is_live && is_old(batch, now, age)) {
         discard(batch, pruned, || remove(batch));
     }
+    prune_log_profiles(store, now, age, pruned);
     Ok(())
+}
+
+fn prune_log_profiles(store: &Path, now: SystemTime, age: Nanos, pruned: &mut Pruned) {
+    for path in log_profiles::files(store) {
+        // A run that ends now may remove the file first.
+        let Ok(metadata) = path.metadata() else { continue };
+        let (name, written) = (path.display().to_string(), metadata.modified().ok());
+        let file = StoredItem { name, path, written, is_live: false };
+        if !is_old(&file, now, age) {
+            continue;
+        }
+        match if pruned.dry_run { Ok(()) } else { std::fs::remove_file(&file.path) } {
+            Ok(()) => {
+                pruned.log_profiles += 1;
+                pruned.freed = pruned.freed.saturating_add(metadata.len());
+            }
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
+            Err(error) => {
+                pruned.stay.push(FailedRemoval { name: file.name, reason: error.to_string() });
+            }
+        }
+    }
 }
 
 fn discard(it: &StoredItem, pruned: &mut Pruned, remove: impl FnOnce() -> Result<(), StoreError>) {

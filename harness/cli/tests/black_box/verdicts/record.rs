@@ -2,6 +2,7 @@
 //! of these tests skip on a machine without Python.
 
 mod links;
+mod log_clues;
 mod node_logs;
 mod other_programs;
 mod secrets;

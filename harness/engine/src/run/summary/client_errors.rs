@@ -1,0 +1,35 @@
+//! Advice for a run whose operations ended with errors, which more time would not change.
+
+use std::collections::BTreeMap;
+
+use tribunal_history::{EventKind, Function, History};
+
+/// Number of errors of one function from which its lack of success is not taken for chance.
+const ERRORS_MIN: u64 = 10;
+/// Maximum number of different errors that are counted.
+const TEXTS_MAX: usize = 1_000;
+
+/// Advice that quotes the commonest error of one function, or of all. Errors that differ only in
+/// digits count as one. `None` if there are too few errors.
+pub(super) fn advice(history: &History, function: Option<Function>) -> Option<String> {
+    let (mut counts, mut all) = (BTreeMap::new(), 0_u64);
+    for (position, event) in (0..).zip(history.events()) {
+        let is_error = matches!(event.kind, EventKind::Fail | EventKind::Info);
+        if !is_error || function.is_some_and(|it| it != event.function) {
+            continue;
+        }
+        all += 1;
+        let text = history.values().text(history.error_text(position));
+        let Some(text) = text.or_else(|| history.error(event)) else { continue };
+        let key = text.replace(|it: char| it.is_ascii_digit(), "");
+        if counts.len() < TEXTS_MAX || counts.contains_key(&key) {
+            counts.entry(key).or_insert((0_u64, text)).0 += 1;
+        }
+    }
+    let (count, text) = counts.into_values().max()?;
+    let text = text.replace(char::is_control, " ");
+    let of = function.map(|it| format!(" of {}", history.function_name(it))).unwrap_or_default();
+    (function.is_none() || all >= ERRORS_MIN).then(|| {
+        format!("remove the cause of the clients' commonest error{of} ({count} of {all}): “{text}”")
+    })
+}
