@@ -197,7 +197,10 @@ impl Merger {
             kind.clear();
             kind.extend([event.kind.as_str(), " ", history.function_name(event.function), " "]);
             kind.extend(error.map(kind_of));
-            let text = || operation_text(history, invocation, event, error);
+            let answerer = history.answered_by(position).filter(|it| Some(*it) != event.node);
+            let answerer = answerer.map(|it| format!(", answered by {it}")).unwrap_or_default();
+            kind.push_str(&answerer);
+            let text = || operation_text(history, invocation, event, error) + &answerer;
             self.add_event((Some(event.time), event.node, Source::Operation), Some(&kind), &text);
         }
     }
