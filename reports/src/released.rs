@@ -3,6 +3,7 @@
 //! A [`Trial`] can get no further field, so grades are among its health rows, each with one number.
 
 mod names;
+pub(crate) mod unsynced;
 
 use tribunal_history::{Check, DetailKind, GateKind, Nanos, NodeId, Record, RunLine, Trial};
 

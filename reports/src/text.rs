@@ -3,11 +3,13 @@
 //!
 //! The templates of pages escape by themselves. Markdown is escaped in [`crate::run::markdown`].
 
-use tribunal_history::Nanos;
 pub(crate) use tribunal_history::with_thousands as thousands;
+use tribunal_history::{Nanos, NodeId};
 
 /// Minimum number of characters that a cut removes: about the length of the note about the cut.
 const CUT_MIN: usize = 18;
+/// Maximum number of nodes in a list.
+const NODES_MAX: usize = 5;
 
 /// Returns `text` on one line, without characters that hide or reorder others, cut to `most`
 /// characters.
@@ -135,6 +137,20 @@ pub(crate) fn listed(items: &[String]) -> String {
         [only] => only.clone(),
         [most @ .., last] => format!("{} and {last}", most.join(", ")),
     }
+}
+
+/// Text such as `n1 and n2`.
+pub(crate) fn node_list(nodes: &[NodeId]) -> String {
+    bounded_list(nodes.iter().map(NodeId::to_string).collect())
+}
+
+/// A list of texts about nodes, without those that are too many.
+pub(crate) fn bounded_list(mut nodes: Vec<String>) -> String {
+    if nodes.len() > NODES_MAX {
+        let rest = nodes.drain(NODES_MAX - 1..).count();
+        nodes.push(format!("{rest} more nodes"));
+    }
+    listed(&nodes)
 }
 
 #[cfg(test)]

@@ -10,5 +10,6 @@ pub(crate) mod lost_message;
 pub(crate) mod rules;
 pub(crate) mod space_time;
 pub(crate) mod steps_page;
+pub(crate) mod story;
 pub(crate) mod swimlanes;
 pub(crate) mod text_counterexample;

@@ -13,7 +13,7 @@ use tribunal_runner::unstable::check::{
     Judge, Judged, ModelFlags, Programs, Subject, Target, Window, model_named, refuse_overwrite,
     targets,
 };
-use tribunal_runner::unstable::{parse_time, without_controls};
+use tribunal_runner::unstable::{parse_time, told_record, without_controls};
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
@@ -86,9 +86,11 @@ fn check_one(
     if is_json {
         output::json(&row);
     }
-    let Judged { subject: Subject { trial, record, notes, .. }, status: exit, .. } = outcome?;
+    let Judged { subject: Subject { trial, record, notes, folder, .. }, status: exit, .. } =
+        outcome?;
     // The program ends after this, and freeing millions of values takes time.
     let record = std::mem::ManuallyDrop::new(record);
+    let record = told_record(folder.as_ref(), &trial, &record);
     for note in notes {
         output::progress(format!("note: {}", without_controls(&note, false)));
     }

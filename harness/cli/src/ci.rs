@@ -22,7 +22,7 @@ pub(crate) fn report_run(cli: &Cli, done: &FinishedRun, line: RunLine, fail_on: 
     let report = line.report.as_ref().map(|it| cli.store.join(it).display().to_string());
     let runs = vec![BatchRun { line, report }];
     let batch = Batch { title, runs, ..Batch::default() };
-    report_batch(&batch, &summary_markdown(&done.trial, &done.record), fail_on);
+    report_batch(&batch, &summary_markdown(&done.trial, &done.told_record()), fail_on);
 }
 
 /// Reports failed runs: prints annotations on GitHub, and writes the step's summary.

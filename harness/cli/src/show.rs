@@ -1,7 +1,7 @@
 //! `tribunal show`: prints the result of a run as Markdown.
 
 use tribunal_reports::summary_markdown;
-use tribunal_runner::unstable::{change_since_run, find_run};
+use tribunal_runner::unstable::{change_since_run, find_run, told_record};
 
 use crate::args::{Cli, Format, ShowArgs};
 use crate::exit::{Exit, Failure};
@@ -22,6 +22,7 @@ pub(crate) fn command(cli: &Cli, args: &ShowArgs) -> Result<Exit, Failure> {
             for warning in warnings {
                 output::progress(format!("warning: {warning}"));
             }
+            let record = told_record(Some(&folder), &trial, &record);
             output::line(summary_markdown(&trial, &record).trim_end());
         }
     }

@@ -13,6 +13,7 @@ mod repetition;
 pub(crate) mod run_log;
 pub(crate) mod sim;
 pub(crate) mod sim_summary;
+mod told_roles;
 mod trial;
 mod watchdog;
 
@@ -24,6 +25,7 @@ pub(crate) use sim_summary::{
     Examined, FailureKind, Repeated, SimSummary, examine, expected_failure_kinds, failure_kinds,
     repeat_simulation, sim_summary, timed_failures,
 };
+pub use told_roles::told_record;
 
 use std::path::PathBuf;
 
@@ -109,7 +111,7 @@ impl FinishedRun {
         folder.replace_json("run.json", trial)?;
         folder.replace(&report_name(trial), report_page(folder, trial, record).as_bytes())?;
         folder.replace("junit.xml", junit(trial, record).as_bytes())?;
-        folder.replace("summary.md", summary_markdown(trial, record).as_bytes())
+        folder.replace("summary.md", summary_markdown(trial, &self.told_record()).as_bytes())
     }
 
     fn status_with(&self, trial: &Trial) -> Status {

@@ -18,7 +18,9 @@ pub use crate::regression::{Retested, run_regression};
 pub use crate::released::schedule_file::WrittenSchedule;
 pub use crate::replay::{ReplaySettings, replay};
 pub use crate::run::sim::trace;
-pub use crate::run::{FinishedRun, prepare_run, report_page, run, workload_and_nemesis};
+pub use crate::run::{
+    FinishedRun, prepare_run, report_page, run, told_record, workload_and_nemesis,
+};
 pub use crate::settings::threshold::Threshold;
 pub use crate::settings::{
     BatchSettings, Entry, FailOn, FullStatus, Origins, Settings, SiteSettings, counts, parse_time,

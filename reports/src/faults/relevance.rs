@@ -2,12 +2,16 @@
 //!
 //! If the simulator tried the run without its faults, these results decide. Otherwise a fault
 //! matters if it was in force while the violation came about, for more than a moment. Those during
-//! the operations of the counterexample come first.
+//! the operations of the counterexample come first, and mild ones last.
 
-use tribunal_history::{FaultFamily, Finding, History, Nanos, NodeId, Removed, Trial, Witness};
+use tribunal_history::{
+    DiskFault, FaultFamily, FaultKind, Finding, History, LinkFault, Nanos, NodeId, Removed, Trial,
+    Witness,
+};
 
 use crate::faults::sides;
 use crate::faults::view::FaultView;
+use crate::released::unsynced::Unsynced;
 use crate::violation::counterexample::OPERATIONS_MAX;
 
 /// A fault that began so shortly before the violation is not its cause, unless it acts at once.
@@ -30,6 +34,23 @@ pub(crate) enum Evidence {
 pub(crate) struct RelevantFaults<'a, 'b> {
     pub(crate) faults: Vec<&'a FaultView<'b>>,
     pub(crate) evidence: Evidence,
+}
+
+impl<'a, 'b> RelevantFaults<'a, 'b> {
+    /// Faults that a headline may name: a mild one only after an experiment.
+    pub(crate) fn suspects(&self) -> impl Iterator<Item = &'a FaultView<'b>> {
+        self.faults.iter().copied().filter(|it| self.evidence == Evidence::Needed || !is_mild(it))
+    }
+}
+
+/// Whether the fault only disturbs packets or slows a disk, which often lasts for a whole run, or
+/// is a power cut that discarded nothing.
+pub(crate) fn is_mild(fault: &FaultView<'_>) -> bool {
+    match fault.record.resolved.as_ref().map(|it| it.kind) {
+        Some(FaultKind::Link(LinkFault::Packet(packets))) => !packets.may_stall(),
+        Some(FaultKind::Disk(DiskFault::Slow { .. })) => true,
+        _ => Unsynced::of(fault.record) == Unsynced::Nothing,
+    }
 }
 
 /// Selects the faults for a violation at the time `at` that shows on `nodes`.
@@ -64,7 +85,7 @@ pub(crate) fn relevant_faults<'a, 'b>(
     };
     let is_met = |fault: &FaultView<'_>| !operations_during(fault, finding).is_empty();
     chosen.sort_by_cached_key(|it| {
-        std::cmp::Reverse((is_timely(it), is_met(it), touches(it), it.began))
+        std::cmp::Reverse((is_timely(it), !is_mild(it), is_met(it), touches(it), it.began))
     });
     RelevantFaults { faults: chosen, evidence }
 }

@@ -1,12 +1,14 @@
 //! A fault as text, for all outputs.
 
+use std::collections::BTreeSet;
+
 use tribunal_history::{
-    At, Fault, FaultAim, FaultFamily, FaultRecord, Group, Injection, Nanos, Phase, Record, Roles,
-    Trial, WitnessOperation,
+    At, Fault, FaultAim, FaultFamily, FaultKind, FaultRecord, Group, Injection, Nanos, NodeEvent,
+    NodeId, NodeState, Phase, Record, Roles, Trial, WitnessOperation,
 };
 
 use crate::faults::sides;
-use crate::text::{clean, interval, seconds};
+use crate::text::{clean, interval, node_list, seconds};
 
 /// Outcome of a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,6 +60,10 @@ pub(crate) struct FaultView<'a> {
     /// End of the fault; `None` if the fault was not healed or never began. A fault without a
     /// planned duration ends after `FaultRecord::INSTANT_WINDOW`.
     pub(crate) ended: Option<Nanos>,
+    /// Whether the fault kills or pauses whole nodes.
+    pub(crate) is_outage: bool,
+    /// Targets of an installed outage, each with the time at which it ran again.
+    pub(crate) returns: Vec<(NodeId, Option<Nanos>)>,
     /// Time during which the fault was in force, as text.
     pub(crate) actual: String,
     pub(crate) intended: String,
@@ -74,6 +80,32 @@ impl FaultView<'_> {
         matches!(self.fate, Fate::Installed | Fate::Indeterminate)
             && self.began.is_some_and(|began| began <= time)
             && self.ended.is_none_or(|ended| time <= ended)
+    }
+
+    /// Whether the node ran again before `time`, even if other targets stayed down.
+    pub(crate) fn has_left(&self, node: NodeId, time: Nanos) -> bool {
+        self.returns.iter().any(|it| it.0 == node && it.1.is_some_and(|back| back < time))
+    }
+
+    /// Finds the returns of the targets. A heal fails as a whole if one of them stays down.
+    fn add_returns(&mut self, starts: &BTreeSet<(NodeId, Nanos)>) {
+        let (Some(fault), Some(began)) = (&self.record.resolved, self.began) else { return };
+        let back = |node| starts.range((node, began + Nanos(1))..=(node, Nanos::MAX)).next();
+        self.returns = fault.nodes.iter().map(|it| (*it, back(*it).map(|it| it.1))).collect();
+        let last = self.returns.iter().filter_map(|it| it.1).max();
+        let (Some(last), None) = (last, self.record.healed) else { return };
+        let down = self.still_down();
+        self.actual = interval(began, Some(last));
+        if down.is_empty() {
+            self.ended = Some(last);
+        } else {
+            self.actual += &format!(", but {} did not come back", node_list(&down));
+        }
+    }
+
+    /// Targets of an outage that never ran again.
+    pub(crate) fn still_down(&self) -> Vec<NodeId> {
+        self.returns.iter().filter(|it| it.1.is_none()).map(|it| it.0).collect()
     }
 
     /// Whether the fault was in force at some time of an operation. Of one without an end, only
@@ -112,6 +144,14 @@ pub(crate) fn fault_views<'a>(trial: &Trial, record: &'a Record) -> Vec<FaultVie
             )
         })
         .collect();
+    let starts = record.node_events.iter().filter_map(|event| match event {
+        NodeEvent::State { time, node, state: NodeState::Running, .. } => Some((*node, *time)),
+        _ => None,
+    });
+    let starts = starts.collect();
+    for view in views.iter_mut().filter(|it| it.is_outage && it.fate == Fate::Installed) {
+        view.add_returns(&starts);
+    }
     if trial.plan.cluster == "none" {
         // The kind of another tool's fault is only the closest one, so show the tool's own words.
         for view in views.iter_mut().filter(|view| view.record.observed.is_none()) {
@@ -162,6 +202,12 @@ fn view<'a>(
         planned: planned_words(record, planned_from.filter(|_| aim.on.is_none())),
         began,
         ended,
+        is_outage: aim.own.is_none()
+            && aim.process.is_none()
+            && record.resolved.as_ref().is_some_and(|it| {
+                matches!(it.kind, FaultKind::Kill | FaultKind::Power | FaultKind::Pause)
+            }),
+        returns: Vec::new(),
         actual: actual_words(record, began),
         intended: clean(&aim.targets(planned), 80),
         resolved: record

@@ -199,7 +199,7 @@ impl Partitions {
 
     /// Sentence about what the system gave up; `None` if no operation began during a partition, or
     /// if the system served none, with or without faults.
-    pub(crate) fn sentence(&self) -> Option<String> {
+    pub(crate) fn sentence(&self, with_staleness: bool) -> Option<String> {
         let totals = &self.totals;
         let during = Some(totals.during()).filter(|during| during.invoked > 0)?;
         if during.ok == 0 && totals.outside.ok == 0 {
@@ -214,6 +214,7 @@ impl Partitions {
         let shares: Vec<_> =
             sides.map(|(name, it)| format!("{} on {name}", percent(*it))).collect();
         let stale = match (during.reads, during.stale) {
+            _ if !with_staleness => String::new(),
             (0, _) => String::new(),
             // The violation may be a stale read that ended after the heal, which is not counted.
             (_, 0) if totals.violations > 0 => String::new(),
@@ -262,7 +263,7 @@ mod tests {
             violations: violations.into(),
             ..PartitionTotals::default()
         };
-        Partitions { totals, ..Partitions::default() }.sentence()
+        Partitions { totals, ..Partitions::default() }.sentence(true)
     }
 
     #[test]
@@ -277,7 +278,7 @@ mod tests {
         let majority = Served { invoked: 100, ok: 80, ..Served::default() };
         let totals = PartitionTotals { partitions: 3, majority, ..PartitionTotals::default() };
         let unserved = Some("partition #2".into());
-        let text = Partitions { totals, unserved, ..Partitions::default() }.sentence().unwrap();
+        let text = Partitions { totals, unserved, ..Partitions::default() }.sentence(true).unwrap();
         assert!(text.contains("gave up availability") && text.ends_with("side of partition #2."));
     }
 

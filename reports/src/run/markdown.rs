@@ -2,10 +2,12 @@
 
 use tribunal_history::{Record, Trial};
 
+use crate::Style;
 use crate::faults::view::{FaultView, fault_views};
 use crate::figures::statistics::Statistics;
 use crate::run::rows::Row;
 use crate::run::summary::{Summary, worst};
+use crate::run::terminal::counterexample_lines;
 use crate::text::{capitalised, clean, thousands, with_clients};
 
 /// Maximum number of faults in the table.
@@ -26,6 +28,9 @@ pub fn summary_markdown(trial: &Trial, record: &Record) -> String {
         escaped(&summary.title),
         escaped(&summary.sentence)
     );
+    if !summary.story().is_empty() {
+        out.push_str(&format!("{}\n\n", escaped(&summary.story().join(" "))));
+    }
     if let Some(cause) = &summary.cause {
         for (name, text) in &cause.lines {
             out.push_str(&format!("- {}: {}\n", capitalised(name), escaped(text)));
@@ -42,7 +47,7 @@ pub fn summary_markdown(trial: &Trial, record: &Record) -> String {
         out.push_str(&fenced(&summary.last_lines.join("\n")));
         out.push('\n');
     }
-    push_explanation(&mut out, trial);
+    push_explanation(&mut out, trial, &summary);
     push_rows(&mut out, "Property", &summary.properties);
     push_rows(&mut out, "Grade", &summary.grades);
     push_rows(&mut out, "Threshold", &summary.thresholds);
@@ -59,11 +64,15 @@ pub fn summary_markdown(trial: &Trial, record: &Record) -> String {
     out
 }
 
-fn push_explanation(out: &mut String, trial: &Trial) {
-    let Some(witness) = worst(trial).and_then(|finding| finding.witness.as_ref()) else { return };
-    if witness.words.is_empty() {
+fn push_explanation(out: &mut String, trial: &Trial, summary: &Summary) {
+    let witness = worst(trial).and_then(|finding| finding.witness.as_ref());
+    let Some(witness) = witness.filter(|it| !it.words.is_empty()) else {
+        if let Some(shown) = &summary.text_counterexample {
+            out.push_str(&fenced(counterexample_lines(shown, Style::PLAIN).trim_end()));
+            out.push('\n');
+        }
         return;
-    }
+    };
     let lines: Vec<String> =
         witness.words.iter().take(WORDS_MAX).map(|line| with_clients(&clean(line, 300))).collect();
     out.push_str(&fenced(&lines.join("\n")));

@@ -1,7 +1,7 @@
 //! HTML page of one run: collects all data and fills the template.
 
 use askama::Template;
-use tribunal_history::{Nanos, NodeId, Record, TimeBase, Trial};
+use tribunal_history::{DetailKind, Nanos, NodeId, Record, TimeBase, Trial};
 
 use crate::faults::table::{self as fault_table, FaultRow};
 use crate::faults::view::fault_views;
@@ -244,7 +244,10 @@ fn findings(trial: &Trial, cuts: &mut Vec<String>) -> Vec<FindingView> {
                 .details
                 .iter()
                 .take(DETAILS_MAX)
-                .map(|line| clean(line, VALUE_MAX))
+                .map(|line| match DetailKind::AppliedTwice.text(line) {
+                    Some(text) => format!("a guess: {}", clean(text, VALUE_MAX)),
+                    None => clean(line, VALUE_MAX),
+                })
                 .collect(),
         })
         .collect()

@@ -18,7 +18,7 @@ use crate::run::rows::{
 use crate::run::status::RunStatus;
 use crate::text::{capitalised, clean, counted, listed};
 use crate::violation::cause::Cause;
-use crate::violation::decisive_pair::{DecisivePair, WitnessRow, decisive_pair};
+use crate::violation::decisive_pair::decisive_pair;
 use crate::violation::text_counterexample::TextCounterexample;
 
 /// Number of characters that are shown of the end of a long error.
@@ -27,6 +27,9 @@ const ERROR_END: usize = 160;
 const OTHER_VIOLATIONS_MAX: usize = 3;
 /// Checkers whose summaries contain measurements. Reports show these summaries for a pass as well.
 const MEASURING_CHECKERS: [&str; 2] = ["failure-detector", "converges"];
+
+/// Words that carry the meaning of an anomaly's name.
+const TELLING_WORDS: [&str; 6] = ["lost", "empty", "refused", "twice", "two", "order"];
 
 /// Texts that describe a run.
 pub(crate) struct Summary {
@@ -39,7 +42,6 @@ pub(crate) struct Summary {
     pub(crate) paragraph: Vec<String>,
     /// Facts about the violation that the sentence names.
     pub(crate) cause: Option<Cause>,
-    pub(crate) decisive_pair: Option<DecisivePair>,
     /// The counterexample of a violation, if there is one.
     pub(crate) text_counterexample: Option<TextCounterexample>,
     /// Last lines of a program that crashed.
@@ -102,7 +104,6 @@ impl Summary {
             cause,
             last_lines: last_lines(trial, record),
             operations,
-            decisive_pair,
             text_counterexample,
             cuts,
         };
@@ -124,11 +125,18 @@ impl Summary {
         summary.add_not_judged(trial);
         summary.add_expected_violations(trial);
         if trial.state != RunState::Running {
-            summary.paragraph.extend(summary.partitions.sentence());
+            // A second, smaller count would seem to contradict the story.
+            let is_counted = summary.cause.as_ref().is_some_and(|it| it.story.covers_staleness);
+            summary.paragraph.extend(summary.partitions.sentence(!is_counted));
         }
         summary.add_missed_thresholds(trial);
         summary.add_conditions(trial);
         summary
+    }
+
+    /// Sentences that tell what happened; empty without a violation.
+    pub(crate) fn story(&self) -> &[String] {
+        self.cause.as_ref().map_or(&[], |cause| &cause.story.sentences)
     }
 
     fn describe_invalid(&mut self, worst: Option<&Finding>) {
@@ -137,9 +145,6 @@ impl Summary {
             return;
         };
         self.sentence = headline(finding, cause);
-        if let Some(decisive_pair) = &self.decisive_pair {
-            self.paragraph.extend(pair_lines(decisive_pair));
-        }
     }
 
     /// Adds the violations besides the one in the sentence. A violated invariant often names the
@@ -156,9 +161,6 @@ impl Summary {
     fn describe_unknown(&mut self, trial: &Trial) {
         if let Some(violation) = expected_in_sentence(trial, self.run_status) {
             self.sentence = format!("Expected: {}", short_name(&violation.finding));
-            if let Some(decisive_pair) = &self.decisive_pair {
-                self.paragraph.extend(pair_lines(decisive_pair));
-            }
             self.paragraph.push(
                 "This run only repeats the operations and faults that cause this violation, so it \
                  shows nothing else about the system."
@@ -228,9 +230,6 @@ impl Summary {
                 short_name(finding)
             ),
         };
-        if let Some(decisive_pair) = &self.decisive_pair {
-            self.paragraph.extend(pair_lines(decisive_pair));
-        }
     }
 
     /// Adds what the faults exercised, unless a violation shows that they were enough.
@@ -413,31 +412,26 @@ fn ingredients(plan: &Plan) -> String {
 fn headline(finding: &Finding, cause: &Cause) -> String {
     let mut sentence = capitalised(&clean(&finding.summary, SENTENCE_MAX));
     let anomaly = clean(&finding.anomaly, 60);
-    if !anomaly.is_empty() && !sentence.to_lowercase().contains(&anomaly.to_lowercase()) {
+    if !says(&sentence.to_lowercase(), &anomaly.to_lowercase()) {
         sentence.push_str(&format!(": {anomaly}"));
     }
-    if cause.is_repetition {
-        sentence.push_str(", as if an operation was applied twice");
-    }
     sentence + &cause.circumstances
+}
+
+/// Whether the name of the anomaly would only repeat the sentence, as `lost element` repeats `lost
+/// an element`.
+fn says(sentence: &str, anomaly: &str) -> bool {
+    let has = |word: &str| sentence.split(|c: char| !c.is_alphanumeric()).any(|it| it == word);
+    let mut words = anomaly.split(' ');
+    sentence.contains(anomaly)
+        || words.clone().all(has)
+        || words.any(|word| TELLING_WORDS.contains(&word) && has(word))
 }
 
 /// Anomaly of a finding, or its checker if it has no anomaly.
 fn short_name(finding: &Finding) -> String {
     let name = if finding.anomaly.is_empty() { &finding.checker } else { &finding.anomaly };
     clean(name, 60)
-}
-
-fn pair_lines(decisive_pair: &DecisivePair) -> Vec<String> {
-    let stance = |text: &str| if text.is_empty() { String::new() } else { format!(", {text}") };
-    let via = |text: &str| if text.is_empty() { String::new() } else { format!(" via {text}") };
-    let line = |witness_row: &WitnessRow| {
-        let WitnessRow { letter, client, label, outcome, when, error, .. } = witness_row;
-        let (via, stance) = (via(&witness_row.via), stance(&witness_row.stance));
-        format!("{letter}: {client} {label}{via} ({outcome}{error}, {when}{stance}).")
-    };
-    let witness_rows = decisive_pair.a.iter().chain(std::iter::once(&decisive_pair.b));
-    witness_rows.map(line).chain(std::iter::once(decisive_pair.explanation.clone())).collect()
 }
 
 #[cfg(test)]

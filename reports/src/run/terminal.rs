@@ -66,18 +66,20 @@ fn verdict_and_cause(summary: &Summary, style: Style) -> String {
     let verdict = style.paint(run_status.class(), run_status.word());
     let mut out = format!("{verdict}  {}\n\n", style.paint("strong", &summary.title));
     out.push_str(&format!("  {}\n", summary.sentence));
-    let skipped = match (&summary.text_counterexample, &summary.decisive_pair) {
-        (Some(text_counterexample), decisive_pair) => {
-            out.push_str(&counterexample_lines(text_counterexample, style));
-            // The paragraph begins with the decisive pair, which the counterexample above already
-            // contains.
-            decisive_pair
-                .as_ref()
-                .map_or(0, |decisive_pair| 2 + usize::from(decisive_pair.a.is_some()))
+    if !summary.story().is_empty() {
+        out.push('\n');
+        for sentence in summary.story() {
+            out.push_str(&format!("  {sentence}\n"));
         }
-        (None, _) => 0,
-    };
-    push_paragraph(&mut out, &summary.paragraph[skipped..]);
+        let has_more = !summary.paragraph.is_empty() || !summary.last_lines.is_empty();
+        if has_more || summary.text_counterexample.is_some() {
+            out.push('\n');
+        }
+    }
+    if let Some(text_counterexample) = &summary.text_counterexample {
+        out.push_str(&counterexample_lines(text_counterexample, style));
+    }
+    push_paragraph(&mut out, &summary.paragraph);
     push_paragraph(&mut out, &summary.last_lines);
     out.push('\n');
     for (name, text) in summary.cause.iter().flat_map(|cause| &cause.lines) {
@@ -96,7 +98,10 @@ fn push_paragraph(out: &mut String, lines: &[String]) {
     }
 }
 
-fn counterexample_lines(text_counterexample: &TextCounterexample, style: Style) -> String {
+pub(super) fn counterexample_lines(
+    text_counterexample: &TextCounterexample,
+    style: Style,
+) -> String {
     let cells = |row: &WitnessRow| {
         let via = if row.via.is_empty() { String::new() } else { format!("via {}", row.via) };
         let remarks = if row.stance.is_empty() { via } else { format!("{via}  ({})", row.stance) };

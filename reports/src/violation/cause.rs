@@ -12,8 +12,10 @@ use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView};
 use crate::text::{clean, counted, listed, seconds};
 use crate::violation::answer::Answer;
+use crate::violation::extent::named_nodes;
 use crate::violation::lost_message::LostMessage;
 use crate::violation::rules::rule;
+use crate::violation::story::Story;
 
 /// Maximum number of nodes, of faults and of messages that are named.
 const NAMED_MAX: usize = 3;
@@ -28,8 +30,7 @@ pub(crate) struct Cause {
     pub(crate) faults: Vec<FaultId>,
     /// End of the headline, such as ` under partition #2`; empty if no fault matters.
     pub(crate) circumstances: String,
-    /// Whether a repeated operation explains the violation.
-    pub(crate) is_repetition: bool,
+    pub(crate) story: Story,
     /// Interval in which the violation came about.
     pub(crate) interval: Option<(Nanos, Nanos)>,
 }
@@ -56,6 +57,8 @@ impl Cause {
         let nodes = nodes((trial, record), finding);
         let ids: Vec<NodeId> = nodes.iter().map(|(node, _)| *node).collect();
         let relevant = relevant_faults((trial, &record.history), (finding, at), &ids, faults);
+        let story = Story::new((trial, record), (finding, at), faults, &relevant);
+        let is_untested = relevant.evidence == Evidence::Time && trial.shrink_summary().is_none();
         let mut lines = vec![("rule", rule_text(finding))];
         if !nodes.is_empty() {
             let text = |node| node_text((trial, record), node, at, &relevant);
@@ -66,18 +69,27 @@ impl Cause {
         }
         // The faults during a history from a file are unknown.
         if trial.plan.cluster != "none" || !faults.is_empty() {
-            lines.push(("fault", fault_text(&relevant, (finding, at), faults)));
+            let mut text = fault_text(&relevant, (finding, at), faults);
+            if is_untested && !relevant.faults.is_empty() {
+                text += ". Near in time; not shown to be the cause";
+            }
+            lines.push(("fault", text));
         }
         lines.extend(message_text(trial, record).map(|text| ("message", text)));
         lines.extend(LostMessage::of(trial, record).map(|lost| ("message", lost.text)));
         let repetition =
             finding.details.iter().find_map(|line| DetailKind::AppliedTwice.text(line));
-        lines.extend(repetition.map(|text| ("cause", clean(text, TEXT_MAX))));
+        // Two leaders also make an old value return, and they are recorded.
+        let repetition = repetition.filter(|_| !story.has_two_leaders);
+        lines.extend(repetition.map(|text| ("guess", clean(text, TEXT_MAX))));
         Cause {
             lines,
             faults: relevant.faults.iter().map(|fault| fault.record.planned.id).collect(),
-            circumstances: circumstances(&relevant, finding, at),
-            is_repetition: repetition.is_some(),
+            circumstances: match is_untested && story.precedes_faults {
+                true => String::new(),
+                false => circumstances(&relevant, finding, at),
+            },
+            story,
             interval: at.map(|at| (beginning(finding, at), at)),
         }
     }
@@ -101,10 +113,9 @@ fn nodes((trial, record): (&Trial, &Record), finding: &Finding) -> Vec<(NodeId, 
         }
         nodes[known].1.extend(name);
     };
-    let words = finding.subject.split(|c: char| !c.is_alphanumeric());
-    let words = words.chain(finding.summary.split(|c: char| !c.is_alphanumeric())).take(200);
-    let named = words.filter_map(|word| word.strip_prefix('n')?.parse().ok());
-    named.filter(|it| (1..=trial.plan.nodes).contains(it)).for_each(|it| add(NodeId(it), None));
+    for node in named_nodes(trial, finding) {
+        add(node, None);
+    }
     if let Some(witness) = &finding.witness {
         let refused = witness.refused.first().map(|(position, _)| usize::from(*position));
         for (position, operation) in witness.operations.iter().enumerate().rev().take(NAMED_MAX * 4)
@@ -136,11 +147,15 @@ fn node_text(
             trial.plan.nodes,
             &fault.quorums,
         )?;
-        let earlier = if at.is_some_and(|at| !fault.acts_at(at)) { "earlier " } else { "" };
+        let is_over = |at| !fault.acts_at(at) || fault.has_left(*node, at);
+        let earlier = if at.is_some_and(is_over) { "earlier " } else { "" };
         Some(format!("{earlier}{} {}", stance.trim_start_matches("node "), fault.name))
     });
     let group = record.test().group_name(*node).map(|name| clean(name, 40));
-    let leads = leads.map(|it| format!("leader of term {}", it.term));
+    let leads = leads.map(|it| match it.term {
+        0 => "leader".to_owned(),
+        term => format!("leader of term {term}"),
+    });
     let facts: Vec<String> = [group, leads, stance].into_iter().flatten().collect();
     let mut text = node.to_string();
     if !answered.is_empty() {
@@ -229,14 +244,13 @@ fn circumstances(
     finding: &Finding,
     at: Option<Nanos>,
 ) -> String {
-    let Some(first) = relevant.faults.first() else { return String::new() };
+    let Some(first) = relevant.suspects().next() else { return String::new() };
     let is_over = |fault: &FaultView<'_>| at.is_some_and(|at| !fault.acts_at(at));
     let is_likely = |fault| {
         relevant.evidence == Evidence::Needed || !operations_during(fault, finding).is_empty()
     };
     let alike = relevant
-        .faults
-        .iter()
+        .suspects()
         .filter(|it| is_over(it) == is_over(first) && is_likely(it) == is_likely(first));
     let names: Vec<String> = alike.take(2).map(|it| it.name.clone()).collect();
     format!("{} {}", if is_over(first) { ", after" } else { " under" }, listed(&names))

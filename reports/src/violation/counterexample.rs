@@ -23,6 +23,8 @@ const WORDS_MAX: usize = 80;
 const WORD_CHARS_MAX: usize = 300;
 /// Maximum length of a state or a reason, in characters.
 const STATE_MAX: usize = 160;
+/// Largest width of a drawing that is scaled down to the page, in pixels.
+const FITTED_WIDTH_MAX: f64 = 1_700.0;
 
 /// One operation in the table below the drawing.
 pub(crate) struct StepRow {
@@ -44,10 +46,15 @@ pub(crate) struct Counterexample {
     pub(crate) heading: String,
     pub(crate) size: String,
     pub(crate) svg: String,
+    /// Whether the drawing stays readable at the width of the page.
+    pub(crate) fits: bool,
     /// Drawing of a cycle of transactions; empty for other counterexamples.
     pub(crate) cycle: String,
     pub(crate) initial: String,
     pub(crate) rows: Vec<StepRow>,
+    /// Explanation without the operations, which the table has.
+    pub(crate) argument: String,
+    /// Whole explanation, for copying.
     pub(crate) words: String,
     /// View of the timeline with the other operations of that time.
     pub(crate) view: String,
@@ -134,10 +141,13 @@ fn counterexample(
 ) -> Counterexample {
     let subject = clean(&finding.subject, 60);
     let heading = if subject.is_empty() { clean(&finding.checker, 60) } else { subject };
+    let (svg, width) = swimlanes::draw(number, &clean(&finding.summary, 240), witness, faults);
     Counterexample {
         number,
         size: witness.size(),
-        svg: swimlanes::draw(number, &clean(&finding.summary, 240), witness, faults),
+        svg,
+        fits: width <= FITTED_WIDTH_MAX,
+        argument: witness.argument().join("\n"),
         cycle: cycle_drawing::draw(number, &witness.cycle()),
         initial: witness.initial.clone(),
         rows: rows(witness, history),

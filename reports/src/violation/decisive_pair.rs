@@ -26,8 +26,6 @@ pub(crate) struct WitnessRow {
 /// The two operations that contradict each other: B fits into no order, and A is the last operation
 /// before B that changed the state.
 pub(crate) struct DecisivePair {
-    pub(crate) a: Option<WitnessRow>,
-    pub(crate) b: WitnessRow,
     /// Sentence that explains the contradiction between A and B.
     pub(crate) explanation: String,
     /// Time at which B ended, or began if it never ended.
@@ -55,16 +53,11 @@ pub(crate) fn decisive_pair(
             }
             None => format!("{} fits no order: {reason}.", later.letter),
         };
-    Some(DecisivePair {
-        a: a.and_then(witness_row),
-        b: later,
-        explanation,
-        at: b.completed.unwrap_or(b.invoked),
-    })
+    Some(DecisivePair { explanation, at: b.completed.unwrap_or(b.invoked) })
 }
 
 /// Last operation in the legal order that changed the state and had ended when `b` began.
-fn last_change_before(witness: &Witness, b: &WitnessOperation) -> Option<usize> {
+pub(crate) fn last_change_before(witness: &Witness, b: &WitnessOperation) -> Option<usize> {
     let before = std::iter::once(&witness.initial).chain(witness.order.iter().map(|it| &it.state));
     let changes = witness.order.iter().zip(before).filter(|(step, before)| step.state != **before);
     let has_ended = |index: &usize| {
@@ -84,7 +77,9 @@ pub(crate) fn witness_row(
     let operation = witness.operations.get(index)?;
     let Answer { node, via, error } = Answer::of(operation, history);
     let during = || faults.iter().filter(|fault| fault.acts_during(operation));
-    let stance = during().find_map(|fault| {
+    let is_back =
+        |it: &FaultView<'_>| node.is_some_and(|node| it.has_left(node, operation.invoked));
+    let stance = during().filter(|it| !is_back(it)).find_map(|fault| {
         let stance = sides::stance(
             fault.record.resolved.as_ref()?,
             node?,

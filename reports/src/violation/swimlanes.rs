@@ -53,12 +53,13 @@ struct Drawing<'a> {
 
 /// Draws a witness whose lists are already bounded. `number` gives each drawing in a page its own
 /// id.
+/// Also returns the width in pixels.
 pub(crate) fn draw(
     number: usize,
     summary: &str,
     witness: &Witness,
     faults: &[FaultView<'_>],
-) -> String {
+) -> (String, f64) {
     let (lanes, rows) = lanes(witness);
     let bars: Vec<f64> = (0..witness.operations.len()).map(|it| bar_width(witness, it)).collect();
     let stretched_axis = StretchedAxis::new(witness, &bars, LANES_WIDTH_MIN);
@@ -77,7 +78,7 @@ pub(crate) fn draw(
     }
     drawing.dots();
     drawing.axis();
-    drawing.svg.finish()
+    (drawing.svg.finish(), size.0)
 }
 
 fn description(summary: &str, witness: &Witness) -> String {

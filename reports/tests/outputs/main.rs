@@ -20,4 +20,5 @@ mod page;
 mod palette;
 mod store_pages;
 mod stored;
+mod stories;
 mod timeline;

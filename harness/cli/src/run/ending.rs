@@ -45,7 +45,7 @@ fn show(cli: &Cli, done: &FinishedRun, open: bool) -> Exit {
 
 /// Prints the result of a run, the URL of its report, and the suggested next command.
 fn print(cli: &Cli, done: &FinishedRun) {
-    output::result(cli, &done.trial, &done.record);
+    output::result(cli, &done.trial, &done.told_record());
     output::line("");
     if done.unsaved.is_none() {
         output::line(format!("  report   {}", output::file_url(&done.report)));

@@ -21,20 +21,20 @@ fn long_test_a_stale_read_names_its_rule_its_node_and_its_fault() {
     .exits(1);
     let ended = ended.prints("rule         linearizable: each operation takes effect once");
     let ended = ended.prints("minority side of partition #").prints("the violation goes away");
-    assert!(!ended.stdout.contains("applied twice"), "{}", ended.stdout);
+    assert!(!ended.stdout.contains("took effect more than once"), "{}", ended.stdout);
     assert!(!ended.stdout.contains("every fault healed"), "{}", ended.stdout);
     tribunal.call(&["check", "latest", "-v"]).exits(1).prints("every fault healed ✓");
     tribunal.call(&["shrink", "--time-limit", "1s"]).exits(1).prints("INVALID  register: ");
 }
 
 #[test]
-fn a_resent_command_is_called_applied_twice() {
+fn a_resent_command_is_offered_as_a_guess() {
     for workload in ["register", "counter"] {
         let flags = format!(
             "--bug session.none --nemesis lose-reply --workload {workload} --time-limit 3s"
         );
         let ended = simulate(&Tribunal::new(), &flags).exits(1);
-        ended.prints("as if an operation was applied twice").prints("took effect more than once");
+        ended.prints("guess        the first violation").prints("took effect more than once");
     }
 }
 
@@ -48,4 +48,19 @@ fn a_bug_that_needs_no_fault_blames_none() {
 fn a_violation_names_a_message_that_it_needs() {
     let flags = "--system primary-backup --bug wal.ack_before_fsync --nemesis power-majority --time-limit 3s";
     simulate(&Tribunal::new(), flags).exits(1).prints("message      the violation needs");
+}
+
+#[test]
+fn the_terminal_the_page_and_markdown_tell_one_story() {
+    let tribunal = Tribunal::new();
+    let flags = "--bug read.local_leader --nemesis isolate-leader --time-limit 8s --rate 100";
+    let ended = simulate(&tribunal, flags).exits(1).prints("two leaders until");
+    let page = ended.stdout.lines().find_map(|it| it.strip_prefix("  report   file://")).unwrap();
+    let summary = std::path::Path::new(page).with_file_name("summary.md");
+    let story: Vec<&str> = ended.stdout.lines().skip(4).take(4).map(str::trim).collect();
+    assert!(story[3].starts_with("In all, "), "{story:?}");
+    for file in [page.into(), summary] {
+        let text = std::fs::read_to_string(file).unwrap().replace('\\', "");
+        assert!(text.contains(&story.join(" ")), "{story:?}");
+    }
 }

@@ -1,7 +1,6 @@
 //! Checks a finished run and writes its files.
 
 use std::any::Any;
-use std::borrow::Cow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
@@ -11,14 +10,13 @@ use tribunal_cluster::{ClusterError, DISK_IS_FULL};
 use tribunal_engine::{
     Evidence, Obligations, RunFolder, RunOutput, Stall, judge_run, timed_log_lines,
 };
-use tribunal_history::{
-    FaultFamily, GateKind, Nanos, NodeEvent, Phase, Record, RunState, Status, Trial,
-};
+use tribunal_history::{FaultFamily, GateKind, Nanos, Phase, Record, RunState, Status, Trial};
 use tribunal_reports::{Grades, junit, render_graded_html, summary_markdown};
 
 use super::FinishedRun;
 use super::grades::graded;
 use super::message_diagram::routed_messages;
+use super::told_roles::{told_record, with_roles};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::PreparedTest;
@@ -145,7 +143,7 @@ pub(super) fn save(mut trial: Trial, record: Record, folder: &RunFolder) -> Fini
     crate::settings::threshold::measure(&mut trial, &record, grades.as_ref());
     let name = report_name(&trial);
     let page = page(folder, &trial, &record, grades.as_ref());
-    let summary = summary_markdown(&trial, &record);
+    let summary = summary_markdown(&trial, &told_record(Some(folder), &trial, &record));
     // Write the verdict first. If the disk is full, the page can be rendered later from the other
     // files.
     let written = folder
@@ -252,14 +250,7 @@ pub fn report_page(folder: &RunFolder, trial: &Trial, record: &Record) -> String
 
 fn page(folder: &RunFolder, trial: &Trial, record: &Record, grades: Option<&Grades>) -> String {
     let around = trial.violations().find_map(|it| it.at).unwrap_or(Nanos::MAX);
-    let (mut record, roles) = (Cow::Borrowed(record), folder.sampled_roles());
-    if !roles.is_empty() {
-        let events = &mut record.to_mut().node_events;
-        events.extend(roles);
-        events.sort_by_cached_key(
-            |(NodeEvent::Note { time, .. } | NodeEvent::State { time, .. })| *time,
-        );
-    }
+    let record = with_roles(folder, record);
     render_graded_html(trial, &record, &timed_log_lines(folder, trial.plan.nodes, around), grades)
 }
 

@@ -1,0 +1,42 @@
+//! Adds sampled roles to a record for its reports. Samples are late, so no checker gets them.
+
+use std::borrow::Cow;
+
+use tribunal_engine::RunFolder;
+use tribunal_history::{NodeEvent, Record, Trial};
+
+use super::FinishedRun;
+
+/// The record with the roles in its folder. Copies the record if there are any.
+pub(super) fn with_roles<'a>(folder: &RunFolder, record: &'a Record) -> Cow<'a, Record> {
+    let (mut record, roles) = (Cow::Borrowed(record), folder.sampled_roles());
+    if !roles.is_empty() {
+        let events = &mut record.to_mut().node_events;
+        events.extend(roles);
+        events.sort_by_cached_key(
+            |(NodeEvent::Note { time, .. } | NodeEvent::State { time, .. })| *time,
+        );
+    }
+    record
+}
+
+/// Record for the terminal and for Markdown, which need roles only to tell of a violation.
+pub fn told_record<'a>(
+    folder: Option<&RunFolder>,
+    trial: &Trial,
+    record: &'a Record,
+) -> Cow<'a, Record> {
+    match folder.filter(|_| trial.violations().next().is_some()) {
+        Some(folder) => with_roles(folder, record),
+        None => Cow::Borrowed(record),
+    }
+}
+
+impl FinishedRun {
+    /// Record of this run for the terminal and for Markdown.
+    #[doc(hidden)]
+    pub fn told_record(&self) -> Cow<'_, Record> {
+        let folder = self.report.parent().and_then(|it| RunFolder::find(it, it.to_str()?).ok());
+        told_record(folder.as_ref(), &self.trial, &self.record)
+    }
+}

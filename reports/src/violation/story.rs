@@ -1,0 +1,118 @@
+//! A violation in at most four sentences of recorded facts: faults, roles, answers and extent.
+//!
+//! No sentence says that one event caused another. docs/design/stories.md has the rules.
+
+mod extent_text;
+mod fault_text;
+mod role_text;
+
+use tribunal_history::{EventKindName, Finding, History, Nanos, NodeId, Record, Trial, Witness};
+
+use crate::faults::relevance::{RelevantFaults, beginning};
+use crate::faults::view::FaultView;
+use crate::text::{capitalised, clean, seconds, shortened};
+use crate::violation::answer::Answer;
+use crate::violation::decisive_pair::last_change_before;
+use crate::violation::extent::{Extent, Symptom, culprit, extent};
+
+/// Maximum length of an operation, in characters.
+const LABEL_MAX: usize = 64;
+
+/// The first sentences about a violation.
+#[derive(Default)]
+pub(crate) struct Story {
+    /// Sentences with full stops.
+    pub(crate) sentences: Vec<String>,
+    pub(crate) has_two_leaders: bool,
+    /// Whether it counts stale reads, or losses that make reads stale.
+    pub(crate) covers_staleness: bool,
+    /// Whether wrong answers began before the first fault.
+    pub(crate) precedes_faults: bool,
+}
+
+/// Nodes and times that a story is about.
+struct Scene {
+    /// Nodes with the times of their answers, the accused one first.
+    actors: Vec<(NodeId, Nanos)>,
+    from: Nanos,
+    at: Nanos,
+}
+
+impl Story {
+    /// Empty for a history from a file, which may be any part of a run.
+    pub(crate) fn new(
+        (trial, record): (&Trial, &Record),
+        (finding, at): (&Finding, Option<Nanos>),
+        faults: &[FaultView<'_>],
+        relevant: &RelevantFaults<'_, '_>,
+    ) -> Story {
+        if trial.plan.cluster == "none" {
+            return Story::default();
+        }
+        let extent = extent(trial, record, finding);
+        let mut steps: Vec<Step> =
+            finding.witness.iter().flat_map(|it| steps(it, &extent, &record.history)).collect();
+        let scene = at.or(extent.from).map(|at| {
+            let answering = steps.iter().filter_map(|step| Some((step.node?, step.at)));
+            let affected = extent.nodes.iter().map(|node| (*node, at));
+            let actors = if steps.is_empty() { affected.collect() } else { answering.collect() };
+            Scene { actors, from: beginning(finding, at), at }
+        });
+        let scene = scene.as_ref();
+        let two_leaders = scene.and_then(|scene| role_text::two_leaders(record, scene));
+        let first_fault = faults.iter().filter_map(|it| it.record.begun).min();
+        let precedes_faults = matches!(extent.symptom, Symptom::Stale(_) | Symptom::WrongTotal)
+            && extent.from < first_fault;
+        steps.sort_by_key(|step| step.at);
+        let answers: Vec<String> = steps.into_iter().map(|step| step.text).collect();
+        let sentences = [
+            scene.and_then(|it| fault_text::sentence(it, faults, relevant, trial.plan.nodes)),
+            two_leaders.clone().or_else(|| role_text::role(record, scene?)),
+            (!answers.is_empty()).then(|| answers.join(", and ")),
+            extent_text::sentence(&extent, precedes_faults),
+        ];
+        Story {
+            sentences: sentences.iter().flatten().map(|it| capitalised(it) + ".").collect(),
+            has_two_leaders: two_leaders.is_some(),
+            covers_staleness: matches!(extent.symptom, Symptom::Stale(_) | Symptom::Lost),
+            precedes_faults,
+        }
+    }
+}
+
+/// An operation of the counterexample, as a node's action.
+struct Step {
+    node: Option<NodeId>,
+    at: Nanos,
+    text: String,
+}
+
+/// The wrong answer and the change before it. The accused node's comes first: a loss concerns the
+/// node that acknowledged the element, and not the one that was asked later.
+fn steps(witness: &Witness, extent: &Extent, history: &History) -> Vec<Step> {
+    let Some(last) = culprit(witness) else { return Vec::new() };
+    let is_put = matches!(extent.symptom, Symptom::Lost | Symptom::Duplicated);
+    let put = extent.case_in(witness).map(|it| it.0).filter(|it| is_put && *it != last);
+    let change = last_change_before(witness, &witness.operations[last]);
+    let other = change.or((0..witness.operations.len()).rfind(|it| *it != last));
+    let positions = if put.is_some() { [put, Some(last)] } else { [Some(last), other] };
+    let step = |position: usize| {
+        let operation = &witness.operations[position];
+        let node = Answer::of(operation, history).node;
+        let who = node.map_or("the system".into(), |it| it.to_string());
+        let verb = match operation.outcome {
+            EventKindName::Ok if [put, change].contains(&Some(position)) => "acknowledged",
+            EventKindName::Ok => "answered",
+            EventKindName::Fail => "did not perform",
+            EventKindName::Info => "was asked for",
+        };
+        // Remarks in brackets belong to the proof.
+        let label = operation.label.split(" (what it").next().unwrap_or_default();
+        let label = label.split(" (only some").next().unwrap_or_default();
+        let label = shortened(&clean(label, 2 * LABEL_MAX), LABEL_MAX);
+        let (at, name) =
+            (operation.completed.unwrap_or(operation.invoked), Witness::name(position));
+        Step { node, at, text: format!("{who} {verb} “{label}” at {} ({name})", seconds(at)) }
+    };
+    positions.into_iter().flatten().map(step).collect()
+}

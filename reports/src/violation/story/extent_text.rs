@@ -1,0 +1,97 @@
+//! The sentence about the extent of a violation.
+
+use std::collections::BTreeSet;
+
+use tribunal_history::{Function, NodeId, ValueId};
+
+use crate::text::{bounded_list, counted, node_list, seconds, thousands};
+use crate::violation::extent::{Course, Extent, Symptom};
+
+pub(super) fn sentence(extent: &Extent, precedes_faults: bool) -> Option<String> {
+    let (from, until) = (seconds(extent.from?), seconds(extent.until?));
+    let mut when =
+        if from == until { format!("at {from}") } else { format!("from {from} to {until}") };
+    if precedes_faults {
+        when += ", beginning before any fault";
+    }
+    let keys = extent.cases.iter().map(|call| call.key).collect::<BTreeSet<_>>().len() as u64;
+    let keys = if keys > 1 { format!(" on {} keys", thousands(keys)) } else { String::new() };
+    let count = |(one, many)| counted(extent.cases.len() as u64, one, many) + &keys;
+    let what = match extent.symptom {
+        Symptom::NotCounted => {
+            return Some("further cases were not counted, so the extent is not known".into());
+        }
+        Symptom::Stale(age) => {
+            let only_reads = extent.cases.iter().all(|call| call.function.is_read());
+            let noun = match only_reads {
+                true => ("stale read", "stale reads"),
+                false => ("stale answer", "stale answers"),
+            };
+            let is_empty = extent.cases.iter().all(|call| call.result() == Some(ValueId::NIL));
+            let empty = if is_empty { " and with no value at all" } else { "" };
+            format!("served {} {when}, outdated by up to {age}{empty}", count(noun))
+        }
+        Symptom::Lost => format!("acknowledged {} {when} that went missing", count(puts(extent))),
+        Symptom::Duplicated => {
+            format!("took {} {when} that showed up more than once", count(puts(extent)))
+        }
+        Symptom::ReusedId => {
+            format!("gave {} {when} that another request got too", count(("id", "ids")))
+        }
+        Symptom::OldToken => {
+            format!("made {} {when} whose token did not grow", count(("grant", "grants")))
+        }
+        Symptom::WrongTotal => {
+            format!(
+                "served {} {when} with another total than the first read",
+                count(("read", "reads"))
+            )
+        }
+        Symptom::Exits(1) => format!("exited unasked once, {when}"),
+        Symptom::Exits(times) => format!("exited unasked {} times {when}", thousands(times)),
+        Symptom::Unserved => {
+            format!("left {} in a row without success {when}", count(("operation", "operations")))
+        }
+    };
+    Some(format!("in all, {} {what}{}", nodes(extent), course(extent)))
+}
+
+/// Text such as `n2 (30) and n1 (1)`, the node with most cases first.
+fn nodes(extent: &Extent) -> String {
+    let share = |node: &NodeId| {
+        (extent.cases.iter().filter(|call| call.node == Some(*node)).count() as u64, *node)
+    };
+    match &extent.nodes[..] {
+        [] => "the system".into(),
+        nodes if nodes.len() == 1 || extent.cases.is_empty() => node_list(nodes),
+        nodes => {
+            let mut shares: Vec<_> = nodes.iter().map(share).collect();
+            shares.sort_by_key(|(count, _)| std::cmp::Reverse(*count));
+            bounded_list(
+                shares.iter().map(|it| format!("{} ({})", it.1, thousands(it.0))).collect(),
+            )
+        }
+    }
+}
+
+fn puts(extent: &Extent) -> (&'static str, &'static str) {
+    match extent.cases.first().map(|call| call.function) {
+        Some(Function::Add) => ("addition", "additions"),
+        Some(Function::Append) => ("append", "appends"),
+        Some(Function::Txn) => ("transaction with an append", "transactions with appends"),
+        Some(Function::Send) => ("message", "messages"),
+        _ => ("element", "elements"),
+    }
+}
+
+fn course(extent: &Extent) -> &'static str {
+    match (extent.symptom, extent.course) {
+        (Symptom::Exits(_), Course::Passing) => ", and ran again afterwards",
+        (Symptom::Exits(_), _) if extent.nodes.len() == 1 => ", and did not run again",
+        (Symptom::Exits(_), _) => ", and not all ran again",
+        (Symptom::Unserved, _) => "; that lasted until the run ended",
+        (_, Course::Lasting) => "; the final reads still showed the damage",
+        (_, Course::Passing) => "; then it ended",
+        (_, Course::NotKnown) => "; the record does not show whether it ended",
+    }
+}

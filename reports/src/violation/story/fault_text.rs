@@ -1,0 +1,86 @@
+//! The sentence about the faults before a violation.
+
+use tribunal_history::{FaultFamily, FaultKind};
+
+use super::Scene;
+use crate::faults::relevance::{Evidence, RelevantFaults, is_mild};
+use crate::faults::sides;
+use crate::faults::view::{Fate, FaultView};
+use crate::released::unsynced::Unsynced;
+use crate::text::{node_list, seconds, shortened};
+
+/// Maximum number of faults in the sentence.
+const TOLD_MAX: usize = 2;
+/// Maximum length of a fault's description, in characters.
+const WHAT_MAX: usize = 80;
+
+pub(super) fn sentence(
+    scene: &Scene,
+    all: &[FaultView<'_>],
+    relevant: &RelevantFaults<'_, '_>,
+    nodes: u16,
+) -> Option<String> {
+    if relevant.evidence == Evidence::NoneNeeded {
+        return Some("the violation also happens in a simulation without faults".into());
+    }
+    let begun = all.iter().filter(|it| it.record.begun.is_some_and(|at| at <= scene.at));
+    let earlier: Vec<_> = begun.filter(|it| it.fate != Fate::Skipped).collect();
+    if earlier.is_empty() {
+        return Some("no fault came before the violation".into());
+    }
+    let mut told: Vec<_> = relevant.suspects().take(TOLD_MAX).collect();
+    if told.is_empty() {
+        // Damage can show long after its fault.
+        let hits_accused = |it: &FaultView<'_>| {
+            let both = it.record.resolved.as_ref().zip(scene.actors.first());
+            both.is_some_and(|(fault, (node, _))| fault.nodes.contains(node))
+        };
+        let effective = earlier.into_iter().filter(|it| it.record.is_effective());
+        told.extend(effective.max_by_key(|it| (!is_mild(it), hits_accused(it), it.began)));
+        told.extend(relevant.faults.first());
+        told.dedup_by_key(|it| it.record.planned.id);
+    }
+    told.sort_by_key(|it| it.began);
+    let clauses: Vec<String> = told.iter().filter_map(|it| clause(it, nodes)).collect();
+    (!clauses.is_empty()).then(|| clauses.join("; "))
+}
+
+fn clause(view: &FaultView<'_>, nodes: u16) -> Option<String> {
+    let (fault, began) = (view.record.resolved.as_ref()?, seconds(view.began?));
+    let FaultView { name, resolved, .. } = view;
+    let when = match view.record.healed {
+        Some(healed) => format!("from {began} to {}", seconds(healed)),
+        None => format!("at {began}"),
+    };
+    let parts = sides::parts(&fault.links, nodes.min(64));
+    let targets = node_list(&fault.nodes);
+    let text = match (fault.kind, parts.as_deref()) {
+        _ if view.fate != Fate::Installed => format!("{name} may have hit {resolved} {when}"),
+        (_, Some([large, small])) if view.family == FaultFamily::Partition => {
+            format!("{name} cut {} off from {} {when}", node_list(small), node_list(large))
+        }
+        (FaultKind::Kill, _) if view.is_outage => {
+            format!("{name} took {targets} down at {began}{}", restarts(view))
+        }
+        (FaultKind::Power, _) if view.is_outage => {
+            format!("{name} cut the power of {targets} at {began}{}", restarts(view))
+        }
+        (FaultKind::Pause, _) if view.is_outage => format!("{name} froze {targets} {when}"),
+        _ if view.what == view.label => format!("{name} acted on {resolved} {when}"),
+        _ => format!("{name} ({}) acted on {resolved} {when}", shortened(&view.what, WHAT_MAX)),
+    };
+    Some(match Unsynced::of(view.record) {
+        Unsynced::NotKnown => text,
+        Unsynced::Nothing => format!("{text} (it discarded no data)"),
+        Unsynced::Data(evidence) => format!("{text} ({evidence})"),
+    })
+}
+
+fn restarts(view: &FaultView<'_>) -> String {
+    let down = view.still_down();
+    match view.returns.iter().filter_map(|it| it.1).max() {
+        Some(last) if down.is_empty() => format!(", until the restart at {}", seconds(last)),
+        _ if down.is_empty() || view.record.healed.is_some() => String::new(),
+        _ => format!(", and {} did not come back", node_list(&down)),
+    }
+}

@@ -1,0 +1,198 @@
+//! The first sentences about a violation, for histories that are small enough to count.
+
+use serde_json::{from_str, from_value, json};
+use tribunal_history::{
+    DetailKind, FaultFamily, FaultId, FaultKind, FaultRecord, Function, Injection, LinkFault,
+    Nanos, NodeEvent, NodeId, NodeState, Note, Operation, Outcome, ProcessId, Record, Role, Trial,
+    WitnessOperation,
+};
+use tribunal_reports::{Course, Style, brief_terminal, extent};
+
+use crate::synthetic;
+
+/// A run whose recovery begins at 22.3 s, and whose final reads begin at 24.1 s.
+struct Run(Trial, Record);
+
+impl Run {
+    /// A step is `SECOND NODE FUNCTION KEY ARGUMENT RESULT`, with `!` if the counterexample has it.
+    fn new(anomaly: &str, steps: &str) -> Run {
+        let (mut trial, mut record) = (synthetic::invalid(20, 1).0, Record::default());
+        let finding = &mut trial.findings[0];
+        let mut witness = finding.witness.take().unwrap();
+        let model = witness.operations[0].clone();
+        (witness.operations, witness.order, witness.refused, witness.core) = Default::default();
+        for step in steps.split_terminator(';') {
+            let words: Vec<&str> = step.split_whitespace().collect();
+            let (at, process) = (Nanos::from_secs(words[0].parse().unwrap()), ProcessId(0));
+            let node = Some(NodeId(words[1][1..].parse().unwrap()));
+            let [key, value] = [3, 4].map(|it| from_str(words[it]).unwrap());
+            let operation = Operation { function: Function::named(words[2]), key, value };
+            let index = record.history.len() as u32;
+            record.history.invoke(at, process, node, &operation).unwrap();
+            let refused = Outcome::Fail(tribunal_history::ErrorClass::NoLeader);
+            let outcome = from_str(words[5]).map_or(refused, Outcome::Ok);
+            record.history.complete(at, process, &outcome).unwrap();
+            if step.ends_with('!') {
+                let (label, invoked, completed) = (operation.to_string(), at, Some(at));
+                witness.operations.push(WitnessOperation {
+                    index,
+                    process,
+                    node,
+                    label,
+                    invoked,
+                    completed,
+                    ..model
+                });
+                finding.at = completed;
+            }
+        }
+        finding.anomaly = anomaly.into();
+        finding.witness = Some(witness).filter(|it| !it.operations.is_empty());
+        Run(trial, record)
+    }
+
+    /// Adds a fault of n1 and n2.
+    fn fault(&mut self, family: FaultFamily, kind: FaultKind, span: [u64; 2]) -> &mut FaultRecord {
+        let mut fault = synthetic::valid(20, 1).1.faults.remove(1);
+        (fault.planned.id, fault.planned.family) =
+            (FaultId(self.1.faults.len() as u32 + 1), family);
+        let resolved = fault.resolved.as_mut().unwrap();
+        (resolved.kind, resolved.nodes) = (kind, vec![NodeId(1), NodeId(2)]);
+        [fault.installed, fault.healed] = span.map(|it| Some(Nanos::from_secs(it)));
+        fault.begun = fault.installed;
+        self.1.faults.push(fault);
+        self.1.faults.last_mut().unwrap()
+    }
+
+    fn state(&mut self, second: u64, node: u16, state: NodeState) {
+        let (time, node, detail) = (Nanos::from_secs(second), NodeId(node), String::new());
+        self.1.node_events.push(NodeEvent::State { time, node, state, asked: false, detail });
+    }
+
+    fn role(&mut self, second: u64, node: u16, role: Role) {
+        let (time, node) = (Nanos::from_secs(second), NodeId(node));
+        self.1.node_events.push(NodeEvent::Note { time, node, note: Note::Role { role, term: 0 } });
+    }
+
+    fn measured(&self) -> (Option<u64>, Course) {
+        let extent = extent(&self.0, &self.1, &self.0.findings[0]);
+        (extent.operations, extent.course)
+    }
+
+    #[track_caller]
+    fn tells(&self, present: &[&str], absent: &[&str]) {
+        let text = brief_terminal(&self.0, &self.1, Style::PLAIN);
+        assert!(present.iter().all(|it| text.contains(it)), "{text}");
+        assert!(!absent.iter().any(|it| text.contains(it)), "{text}");
+    }
+}
+
+const STALE: &str = "3 n2 write 0 7 7 !; 4 n2 write 1 8 8; 9 n1 read 0 null null !;";
+
+#[test]
+fn stale_reads_are_counted_on_all_keys_until_they_end() {
+    let with = |more| Run::new("stale read", &format!("{STALE}{more}"));
+    assert_eq!(with("12 n1 read 0 null 7").measured(), (Some(1), Course::Passing));
+    assert_eq!(with("12 n2 read 0 null 7").measured(), (Some(1), Course::NotKnown));
+    assert_eq!(with("12 n1 read 1 null 8").measured(), (Some(1), Course::NotKnown));
+    let lasting = with("25 n1 read 1 null null");
+    assert_eq!(lasting.measured(), (Some(2), Course::Lasting));
+    let told = "n1 served 2 stale reads on 2 keys from 9.000 s to 25.000 s, outdated by up to 21";
+    lasting.tells(&[told, "No fault came before"], &[]);
+}
+
+#[test]
+fn a_loss_names_the_node_that_acknowledged() {
+    let steps = "3 n1 add 0 1 1 !; 4 n1 add 1 2 2; 5 n1 add 0 3 no; 6 n2 add 0 4 4; \
+                 25 n3 read 0 null [4] !; 26 n3 read 1 null []; 27 n1 add 0 5 5";
+    let mut run = Run::new("lost element", steps);
+    run.0.findings[0].summary = "key 0 lost an element".into();
+    assert_eq!(run.measured(), (Some(2), Course::Lasting));
+    run.tells(&["Key 0 lost an element\n", "n1 acknowledged 2 additions on 2 keys"], &[]);
+}
+
+#[test]
+fn an_element_that_shows_later_is_not_missing() {
+    let steps = "3 n1 add 0 1 1 !; 5 n3 read 0 null [] !; 25 n3 read 0 null [1]";
+    Run::new("lost element", steps).tells(&["n3 served 1 stale read", "it ended"], &["missing"]);
+}
+
+#[test]
+fn each_family_counts_only_its_wrong_operations() {
+    for (anomaly, steps) in [
+        ("lost element", "1 n1 enqueue 0 1 1 !; 2 n1 enqueue 0 2 2; 3 n1 drain 0 null [2] !"),
+        ("taken twice", "1 n1 enqueue 0 1 1 !; 2 n1 enqueue 0 2 2; 3 n1 drain 0 null [1,1,2] !"),
+        (
+            "lost write",
+            "1 n1 send 0 7 0 !; 2 n1 send 0 8 0; 3 n1 send 0 9 1; 4 n1 poll 0 0 [[0,8]]",
+        ),
+        ("duplicate", "1 n1 send 0 7 0 !; 2 n1 poll 0 0 [[0,7]]; 3 n1 poll 0 1 [[1,7]] !"),
+        ("duplicate append", r#"1 n1 append 0 "a," 0 !; 2 n1 get 0 null "a,a," !"#),
+        ("G-single", r#"1 n1 txn null 0 [["append",1,2]] !; 2 n1 txn null 0 [["r",1,[]]] !"#),
+        ("duplicate id", "1 n1 generate 0 0 5 !; 2 n1 generate 0 0 6; 3 n1 generate 0 0 5 !"),
+        ("token went back", "1 n1 acquire 0 0 5 !; 2 n1 acquire 1 0 3; 3 n1 acquire 0 0 4 !"),
+        ("wrong total", "1 n1 read 0 0 [[0,2],[1,2]]; 2 n1 read 0 0 [[0,1],[1,2]] !"),
+        ("progress", "1 n1 read 0 0 no; 2 n1 read 0 0 1; 23 n1 read 0 0 no; 24 n2 read 0 0 1"),
+    ] {
+        assert_eq!(Run::new(anomaly, steps).measured().0, Some(1), "{anomaly}");
+    }
+}
+
+#[test]
+fn symptoms_outside_the_counterexample_are_not_its_extent() {
+    let run = Run::new("value from nowhere", &(STALE.replace('!', "") + "10 n3 read 0 null 99 !"));
+    assert_eq!(run.measured(), (None, Course::NotKnown));
+}
+
+#[test]
+fn a_crash_lasts_until_the_node_runs_again() {
+    let mut run = Run::new("unasked exit", "");
+    run.state(3, 2, NodeState::Down);
+    run.tells(&["n2 exited unasked once, at 3.000 s, and did not run again"], &[]);
+    run.state(4, 2, NodeState::Running);
+    assert_eq!(run.measured(), (None, Course::Passing));
+}
+
+#[test]
+fn two_leaders_are_told_instead_of_a_guess() {
+    let mut run = Run::new("stale read", STALE);
+    run.0.findings[0].details = vec![DetailKind::AppliedTwice.line("if A was repeated")];
+    run.role(0, 1, Role::Leader);
+    run.state(1, 1, NodeState::Down);
+    run.role(2, 2, Role::Leader);
+    run.state(4, 1, NodeState::Running);
+    run.tells(&["guess        if A was repeated"], &["two leaders", "twice"]);
+    run.role(5, 1, Role::Leader);
+    let told = "n1 came back at 4.000 s and reported itself leader at 5.000 s, while n2 was leader";
+    run.tells(&[told, "two leaders until the run ended"], &["repeated"]);
+}
+
+#[test]
+fn a_background_delay_is_not_in_the_headline() {
+    let mut run = Run::new("stale read", STALE);
+    let delay = LinkFault::Packet(from_value(json!({"delay": 1_000_000})).unwrap());
+    run.fault(FaultFamily::Packet, FaultKind::Link(delay), [0, 20]);
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [1, 2]);
+    run.tells(&[": stale read\n", "kill #2 took n1 and n2 down"], &[]);
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [5, 6]);
+    run.tells(&["stale read, after kill #3\n", "not shown to be the cause"], &[]);
+}
+
+#[test]
+fn only_a_power_cut_that_discarded_data_is_in_the_headline() {
+    let mut run = Run::new("stale read", STALE);
+    for (span, lost) in [([4, 5], "12 bytes discarded: wal"), ([6, 7], "nothing discarded")] {
+        let evidence = format!("n1: killed, nothing discarded; n2: killed, {lost}");
+        run.fault(FaultFamily::Power, FaultKind::Power, span).injection =
+            Some(Injection::Installed(evidence));
+    }
+    run.tells(&["stale read, after power #1\n", "(n2: 12 bytes discarded: wal)"], &[]);
+}
+
+#[test]
+fn a_failed_restart_concerns_only_its_node() {
+    let mut run = Run::new("stale read", STALE);
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [5, 6]).healed = None;
+    run.state(6, 1, NodeState::Running);
+    run.tells(&["5.000–6.000 s, but n2 did not come back"], &["never healed", "node under"]);
+}
