@@ -30,6 +30,12 @@ const MEASURING_CHECKERS: [&str; 2] = ["failure-detector", "converges"];
 
 /// Words that carry the meaning of an anomaly's name.
 const TELLING_WORDS: [&str; 6] = ["lost", "empty", "refused", "twice", "two", "order"];
+/// Anomalies, with the other words in which checkers state them.
+const PARAPHRASES: [(&str, &str); 3] = [
+    ("unasked exit", "unexpectedly"),
+    ("taken twice", "more often"),
+    ("copies differ in the end", "differ"),
+];
 
 /// Texts that describe a run.
 pub(crate) struct Summary {
@@ -424,6 +430,7 @@ fn says(sentence: &str, anomaly: &str) -> bool {
     let has = |word: &str| sentence.split(|c: char| !c.is_alphanumeric()).any(|it| it == word);
     let mut words = anomaly.split(' ');
     sentence.contains(anomaly)
+        || PARAPHRASES.iter().any(|(name, words)| anomaly == *name && sentence.contains(words))
         || words.clone().all(has)
         || words.any(|word| TELLING_WORDS.contains(&word) && has(word))
 }

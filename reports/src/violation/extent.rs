@@ -17,6 +17,9 @@ use crate::violation::answer::Answer;
 const EVENTS_MAX: usize = 400_000;
 /// Largest number of elements in all its results together.
 const ELEMENTS_MAX: usize = 20_000_000;
+/// Anomalies that are about the state at the end of a run.
+const ABOUT_THE_END: [&str; 3] =
+    ["copies differ in the end", "different leaders in the end", "wrong final count"];
 
 /// Whether a violation ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,7 +97,10 @@ pub fn extent(trial: &Trial, record: &Record, violation: &Finding) -> Extent {
             nodes: nodes.into_iter().collect(),
             from: violation.at,
             until: violation.at,
-            course: Course::NotKnown,
+            course: match ABOUT_THE_END.contains(&violation.anomaly.as_str()) {
+                true => Course::Lasting,
+                false => Course::NotKnown,
+            },
             symptom: Symptom::NotCounted,
             cases: Vec::new(),
         }
@@ -117,7 +123,8 @@ fn of_data(trial: &Trial, history: &History, violation: &Finding) -> Option<Exte
         name if name.starts_with("duplicate") || name == "taken twice" => {
             return elements::duplicated(&calls);
         }
-        _ => &[elements::lost, answers::stale],
+        _ if forbids_staleness(violation) => &[elements::lost, answers::stale],
+        _ => &[elements::lost],
     };
     let mut extents = measures.iter().filter_map(|measure| measure(&calls));
     let mut extent = extents.find(|extent| extent.case_in(witness).is_some())?;
@@ -126,6 +133,11 @@ fn of_data(trial: &Trial, history: &History, violation: &Finding) -> Option<Exte
         extent.course = Course::Lasting;
     }
     Some(extent)
+}
+
+/// Whether every stale read breaks the checker's rule. Elsewhere most of them are harmless.
+pub(crate) fn forbids_staleness(violation: &Finding) -> bool {
+    ["linearizable", "regular", "counter"].contains(&violation.checker.as_str())
 }
 
 /// Position of the operation that fits no order, or else of the one that ended last.
@@ -186,8 +198,13 @@ impl<'a> Calls<'a> {
         for call in all.iter_mut().filter(|call| call.result().is_some()) {
             call.node = history.answered_by(call.completed).or(call.node);
         }
-        let final_reads = trial.phases.iter().find(|span| span.phase == Phase::FinalReads);
-        Some(Calls { all, history, final_reads: final_reads.map(|span| span.began) })
+        let began = |phase| Some(trial.phases.iter().find(|span| span.phase == phase)?.began);
+        // A workload without keys makes its last reads during the recovery.
+        let final_reads = match (began(Phase::FinalReads), all.last()) {
+            (Some(at), Some(last)) if last.invoked_at < at => began(Phase::Recovery),
+            (at, _) => at,
+        };
+        Some(Calls { all, history, final_reads })
     }
 
     fn is_final(&self, call: &Call) -> bool {

@@ -6,14 +6,16 @@ mod extent_text;
 mod fault_text;
 mod role_text;
 
-use tribunal_history::{EventKindName, Finding, History, Nanos, NodeId, Record, Trial, Witness};
+use tribunal_history::{
+    EventKindName, Finding, Function, History, Nanos, NodeId, Record, Trial, Witness,
+};
 
 use crate::faults::relevance::{RelevantFaults, beginning};
 use crate::faults::view::FaultView;
 use crate::text::{capitalised, clean, seconds, shortened};
 use crate::violation::answer::Answer;
 use crate::violation::decisive_pair::last_change_before;
-use crate::violation::extent::{Extent, Symptom, culprit, extent};
+use crate::violation::extent::{Extent, Symptom, culprit, extent, forbids_staleness};
 
 /// Maximum length of an operation, in characters.
 const LABEL_MAX: usize = 64;
@@ -61,7 +63,12 @@ impl Story {
         let scene = scene.as_ref();
         let two_leaders = scene.and_then(|scene| role_text::two_leaders(record, scene));
         let first_fault = faults.iter().filter_map(|it| it.record.begun).min();
-        let precedes_faults = matches!(extent.symptom, Symptom::Stale(_) | Symptom::WrongTotal)
+        let are_all_wrong = match extent.symptom {
+            Symptom::Stale(_) => forbids_staleness(finding),
+            other => other == Symptom::WrongTotal,
+        };
+        let precedes_faults = are_all_wrong
+            && finding.witness.as_ref().is_some_and(|it| extent.case_in(it).is_some())
             && extent.from < first_fault;
         steps.sort_by_key(|step| step.at);
         let answers: Vec<String> = steps.into_iter().map(|step| step.text).collect();
@@ -92,9 +99,22 @@ struct Step {
 fn steps(witness: &Witness, extent: &Extent, history: &History) -> Vec<Step> {
     let Some(last) = culprit(witness) else { return Vec::new() };
     let is_put = matches!(extent.symptom, Symptom::Lost | Symptom::Duplicated);
-    let put = extent.case_in(witness).map(|it| it.0).filter(|it| is_put && *it != last);
-    let change = last_change_before(witness, &witness.operations[last]);
-    let other = change.or((0..witness.operations.len()).rfind(|it| *it != last));
+    let counted = extent.case_in(witness).map(|it| it.0).filter(|it| *it != last);
+    let missed = missed_add(witness, last, history);
+    let put = missed.or(counted).filter(|_| is_put);
+    // If a change of unknown outcome came later, the operation that saw it says more.
+    let is_current = |change: &usize| {
+        let step = witness.order.iter().find(|it| usize::from(it.operation) == *change);
+        step.map(|it| &it.state) == witness.order.last().map(|it| &it.state)
+    };
+    let change =
+        missed.or(last_change_before(witness, &witness.operations[last]).filter(is_current));
+    let others = (0..witness.operations.len()).filter(|it| *it != last);
+    let other = change.or(others.max_by_key(|it| {
+        let operation = &witness.operations[*it];
+        let function = history.numbered(operation.index).map(|it| it.function);
+        (operation.completed.is_some(), function == Some(Function::Acquire))
+    }));
     let positions = if put.is_some() { [put, Some(last)] } else { [Some(last), other] };
     let step = |position: usize| {
         let operation = &witness.operations[position];
@@ -115,4 +135,17 @@ fn steps(witness: &Witness, extent: &Extent, history: &History) -> Vec<Step> {
         Step { node, at, text: format!("{who} {verb} “{label}” at {} ({name})", seconds(at)) }
     };
     positions.into_iter().flatten().map(step).collect()
+}
+
+/// Position of an earlier addition whose element the read at `read` lacks.
+fn missed_add(witness: &Witness, read: usize, history: &History) -> Option<usize> {
+    let read = &witness.operations[read];
+    let mut later = history.events().iter().skip(history.position_of(read.index)? as usize + 1);
+    let elements = history.values().list(later.find(|it| it.process == read.process)?.value)?;
+    witness.operations.iter().position(|operation| {
+        let add = history.numbered(operation.index).filter(|it| it.function == Function::Add);
+        operation.outcome == EventKindName::Ok
+            && operation.completed <= Some(read.invoked)
+            && add.is_some_and(|it| !elements.contains(&it.value))
+    })
 }

@@ -196,3 +196,24 @@ fn a_failed_restart_concerns_only_its_node() {
     run.state(6, 1, NodeState::Running);
     run.tells(&["5.000–6.000 s, but n2 did not come back"], &["never healed", "node under"]);
 }
+
+#[test]
+fn stale_reads_that_the_checker_allows_are_not_counted() {
+    let mut run = Run::new("copies differ in the end", STALE);
+    run.0.findings[0].checker = "converges".into();
+    assert_eq!(run.measured(), (None, Course::Lasting));
+}
+
+#[test]
+fn a_fault_after_the_first_case_is_not_in_the_headline() {
+    let steps = "3 n2 write 0 7 7 !; 4 n1 read 0 null null; 9 n1 read 0 null null !";
+    let mut run = Run::new("stale read", steps);
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [5, 6]);
+    run.tells(&[": stale read\n", "beginning before any fault"], &[]);
+}
+
+#[test]
+fn reads_of_the_recovery_are_final_if_none_follow() {
+    let run = Run::new("wrong total", "1 n1 read 0 0 [[0,2]]; 23 n1 read 0 0 [[0,1]] !");
+    assert_eq!(run.measured(), (Some(1), Course::Lasting));
+}

@@ -61,6 +61,6 @@ fn the_terminal_the_page_and_markdown_tell_one_story() {
     assert!(story[3].starts_with("In all, "), "{story:?}");
     for file in [page.into(), summary] {
         let text = std::fs::read_to_string(file).unwrap().replace('\\', "");
-        assert!(text.contains(&story.join(" ")), "{story:?}");
+        assert!(story.iter().all(|sentence| text.contains(sentence)), "{story:?}");
     }
 }

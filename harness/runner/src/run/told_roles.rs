@@ -20,7 +20,7 @@ pub(super) fn with_roles<'a>(folder: &RunFolder, record: &'a Record) -> Cow<'a, 
     record
 }
 
-/// Record for the terminal and for Markdown, which need roles only to tell of a violation.
+/// Record for the terminal and for Markdown, which need roles only for a violation.
 pub fn told_record<'a>(
     folder: Option<&RunFolder>,
     trial: &Trial,

@@ -18,6 +18,9 @@ pub(super) fn sentence(extent: &Extent, precedes_faults: bool) -> Option<String>
     let keys = if keys > 1 { format!(" on {} keys", thousands(keys)) } else { String::new() };
     let count = |(one, many)| counted(extent.cases.len() as u64, one, many) + &keys;
     let what = match extent.symptom {
+        Symptom::NotCounted if extent.course == Course::Lasting => {
+            return Some("it lasted until the run ended; further cases were not counted".into());
+        }
         Symptom::NotCounted => {
             return Some("further cases were not counted, so the extent is not known".into());
         }
@@ -90,7 +93,7 @@ fn course(extent: &Extent) -> &'static str {
         (Symptom::Exits(_), _) if extent.nodes.len() == 1 => ", and did not run again",
         (Symptom::Exits(_), _) => ", and not all ran again",
         (Symptom::Unserved, _) => "; that lasted until the run ended",
-        (_, Course::Lasting) => "; the final reads still showed the damage",
+        (_, Course::Lasting) => "; the last reads still showed the damage",
         (_, Course::Passing) => "; then it ended",
         (_, Course::NotKnown) => "; the record does not show whether it ended",
     }

@@ -29,6 +29,10 @@ pub(super) fn sentence(
         return Some("no fault came before the violation".into());
     }
     let mut told: Vec<_> = relevant.suspects().take(TOLD_MAX).collect();
+    // A run may need an old fault only to choose its leader. The row of faults still names it.
+    if told.get(1).is_some_and(|it| it.ended.is_some_and(|ended| ended < scene.from)) {
+        told.truncate(1);
+    }
     if told.is_empty() {
         // Damage can show long after its fault.
         let hits_accused = |it: &FaultView<'_>| {

@@ -49,9 +49,8 @@ pub(super) fn role(record: &Record, scene: &Scene) -> Option<String> {
     let leader = leaders
         .rfind(|it| it.from <= scene.at && (it.node == node || are_peers(record, it.node, node)));
     let leader = leader.filter(|it| it.node != node || it.from > at);
-    let leader = leader.map(|it| {
-        format!("the last to report itself leader was {}, at {}", it.node, seconds(it.from))
-    });
+    let leader =
+        leader.map(|it| format!("{} reported itself leader at {}", it.node, seconds(it.from)));
     let parts: Vec<String> = own.into_iter().chain(leader).collect();
     (!parts.is_empty()).then(|| parts.join("; "))
 }
