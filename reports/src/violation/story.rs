@@ -54,7 +54,12 @@ impl Story {
         let extent = extent(trial, record, finding);
         let mut steps: Vec<Step> =
             finding.witness.iter().flat_map(|it| steps(it, &extent, &record.history)).collect();
-        let scene = at.or(extent.from).map(|at| {
+        let first_fault = faults.iter().filter_map(|it| it.record.begun).min();
+        // A failure to recover is found at the end, long after it began.
+        let onset = extent
+            .from
+            .filter(|_| extent.symptom == Symptom::Unserved && extent.from > first_fault);
+        let scene = onset.or(at).or(extent.from).map(|at| {
             let answering = steps.iter().filter_map(|step| Some((step.node?, step.at)));
             let affected = extent.nodes.iter().map(|node| (*node, at));
             let actors = if steps.is_empty() { affected.collect() } else { answering.collect() };
@@ -62,7 +67,6 @@ impl Story {
         });
         let scene = scene.as_ref();
         let two_leaders = scene.and_then(|scene| role_text::two_leaders(record, scene));
-        let first_fault = faults.iter().filter_map(|it| it.record.begun).min();
         let are_all_wrong = match extent.symptom {
             Symptom::Stale(_) => forbids_staleness(finding),
             other => other == Symptom::WrongTotal,

@@ -217,3 +217,12 @@ fn reads_of_the_recovery_are_final_if_none_follow() {
     let run = Run::new("wrong total", "1 n1 read 0 0 [[0,2]]; 23 n1 read 0 0 [[0,1]] !");
     assert_eq!(run.measured(), (Some(1), Course::Lasting));
 }
+
+#[test]
+fn a_failure_to_recover_is_told_from_its_beginning() {
+    let mut run = Run::new("progress", "1 n1 read 0 0 1; 7 n1 read 0 0 no; 23 n1 read 0 0 no");
+    run.0.findings[0].at = Some(Nanos::from_secs(24));
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [5, 6]);
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [15, 16]);
+    run.tells(&["Kill #1 took", "n1 got 2 operations from 7.000 s"], &["#2 took"]);
+}

@@ -53,7 +53,7 @@ pub(super) fn sentence(extent: &Extent, precedes_faults: bool) -> Option<String>
         Symptom::Exits(1) => format!("exited unasked once, {when}"),
         Symptom::Exits(times) => format!("exited unasked {} times {when}", thousands(times)),
         Symptom::Unserved => {
-            format!("left {} in a row without success {when}", count(("operation", "operations")))
+            format!("got {} {when} without a single success", count(("operation", "operations")))
         }
     };
     Some(format!("in all, {} {what}{}", nodes(extent), course(extent)))
