@@ -1,13 +1,13 @@
 //! Reads the logs of a run for its page, its profile and `tribunal logs`.
 
-use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
 use tribunal_cluster::LOG_CUT_NOTICE;
 use tribunal_engine::RunFolder;
-use tribunal_history::{NodeEvent, Record, Status, Trial};
+use tribunal_history::{Record, Status, Trial};
 use tribunal_reports::logs::{Clues, Filter, KindCounter, Line, LogReport, Merger, Profile};
 
+use super::told_roles::with_roles;
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::store::bundle::change_since_run;
@@ -85,19 +85,6 @@ pub(super) fn for_page(
 pub(super) fn keep(folder: &RunFolder, profile: &Profile) {
     // Without it later comparisons rest on one run less, which must not fail this run.
     let _ = store_of(folder).map(|store| log_profiles::write(&store, profile));
-}
-
-/// The record, with the roles that were polled from another project's nodes.
-pub(super) fn with_roles<'a>(folder: &RunFolder, record: &'a Record) -> Cow<'a, Record> {
-    let (mut record, roles) = (Cow::Borrowed(record), folder.sampled_roles());
-    if !roles.is_empty() {
-        let events = &mut record.to_mut().node_events;
-        events.extend(roles);
-        events.sort_by_cached_key(
-            |(NodeEvent::Note { time, .. } | NodeEvent::State { time, .. })| *time,
-        );
-    }
-    record
 }
 
 fn open(context: &Context, name: &str) -> Result<(RunFolder, Trial, Record), Failure> {

@@ -16,6 +16,7 @@ use tribunal_reports::{Grades, junit, summary_markdown};
 
 use super::grades::graded;
 use super::message_diagram::routed_messages;
+use super::told_roles::{told_record, with_roles};
 use super::{FinishedRun, logs};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -143,7 +144,7 @@ pub(super) fn save(mut trial: Trial, record: Record, folder: &RunFolder) -> Fini
     crate::settings::threshold::measure(&mut trial, &record, grades.as_ref());
     let name = report_name(&trial);
     let (page, profile) = page(folder, &trial, &record, grades.as_ref());
-    let summary = summary_markdown(&trial, &record);
+    let summary = summary_markdown(&trial, &told_record(Some(folder), &trial, &record));
     // Write the verdict first. If the disk is full, the page can be rendered later from the other
     // files.
     let written = folder
@@ -259,7 +260,7 @@ fn page(
     grades: Option<&Grades>,
 ) -> (String, Option<Profile>) {
     let around = trial.violations().find_map(|it| it.at).unwrap_or(Nanos::MAX);
-    let record = logs::with_roles(folder, record);
+    let record = with_roles(folder, record);
     let (report, profile) = logs::for_page(folder, trial, &record).unzip();
     let lines = timed_log_lines(folder, trial.plan.nodes, around);
     (render_run_html(trial, &record, &lines, grades, report.as_ref()), profile)
