@@ -22,7 +22,7 @@ use tribunal_reports::{BugReport, summary_markdown};
 
 use crate::context::Context;
 use crate::failure::{Failure, usage};
-use crate::run::report_page;
+use crate::run::{report_page, told_record};
 use crate::store::bundle::change_since_run;
 use crate::store::find_run;
 use crate::store::programs::{PROGRAMS_FILE, UsedPrograms};
@@ -106,6 +106,7 @@ pub fn archive(
     text::add_plan(&mut report, &copy.trial, &head);
     text::finish(&mut report, &mask);
     staging.write("report.html", report_page(&copy.folder, &copy.trial, &record).as_bytes())?;
+    let record = told_record(Some(&copy.folder), &copy.trial, &record);
     staging.write("run/summary.md", summary_markdown(&copy.trial, &record).as_bytes())?;
     staging.write("README.md", report.markdown(&copy.trial, &record).as_bytes())?;
     Ok(Archived {
