@@ -54,7 +54,8 @@ impl Callers {
                 found = Found::Closed;
                 continue;
             };
-            if let Some(owner) = self.trees.owner_of_socket(inode) {
+            let is_open = || sockets::inode(caller, called).is_some();
+            if let Some(owner) = self.trees.owner_of_socket(inode, &is_open) {
                 return Found::Owner(owner);
             }
             found = Found::Nobody;

@@ -23,6 +23,9 @@ pub(super) const NODE_VARIABLE: &str = "TRIBUNAL_NODE";
 /// signalled.
 pub(super) const SCANS_MAX: u32 = 20;
 
+/// Number of noted sockets above which all are forgotten.
+const SOCKETS_MAX: usize = 1 << 16;
+
 /// Owner of a process or a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ProcessOwner {
@@ -45,6 +48,8 @@ pub(super) struct ProcessTrees {
     strangers: Mutex<BTreeSet<Identity>>,
     /// Processes of clients that were found to have a connection open.
     clients: Mutex<BTreeSet<Identity>>,
+    /// Owners of the sockets that earlier searches have seen, by inode.
+    sockets: Mutex<BTreeMap<u64, ProcessOwner>>,
     /// Folders in `/proc` of the processes that are older than the controller, which scans skip.
     older: BTreeSet<(u32, u64)>,
 }
@@ -59,7 +64,7 @@ impl ProcessTrees {
             *inode > 1 && start(*pid).is_some_and(|it| Some(it) < own)
         };
         let older = procfs::folders().filter(is_older).collect();
-        ProcessTrees { mark, members, strangers, clients, older }
+        ProcessTrees { mark, members, strangers, clients, sockets: Mutex::default(), older }
     }
 
     /// Starts a process of `node` with `start`. Searches wait until the process is stored as a
@@ -169,30 +174,50 @@ impl ProcessTrees {
     }
 
     /// Owner of the process that has this socket open. `None` if no process of this run has it
-    /// open.
-    pub(super) fn owner_of_socket(&self, inode: u64) -> Option<ProcessOwner> {
-        let link = format!("socket:[{inode}]");
-        if has_open(std::process::id(), &link) {
-            return Some(ProcessOwner::Harness);
+    /// open. `is_open` spares the long search for a socket that was closed meanwhile.
+    pub(super) fn owner_of_socket(
+        &self,
+        inode: u64,
+        is_open: &dyn Fn() -> bool,
+    ) -> Option<ProcessOwner> {
+        // Searches follow each other, and each notes all sockets that it sees. Otherwise nodes that
+        // dial again after a timeout would make searches faster than a busy machine ends them.
+        let mut seen = self.sockets.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(owner) = seen.remove(&inode) {
+            return Some(owner);
         }
-        // Most connections come from processes that were seen before.
-        let has_it = |process: &Identity| has_open(process.pid, &link) && process.is_running();
-        let known = self.lock().clone();
-        if let Some((_, node)) = known.iter().find(|(process, _)| has_it(process)) {
-            return Some(ProcessOwner::Node(*node));
+        if !is_open() {
+            return None;
         }
-        let clients = || self.clients.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = clients().clone();
-        if known.iter().any(has_it) {
-            return Some(ProcessOwner::Harness);
+        if seen.len() > SOCKETS_MAX {
+            seen.clear();
         }
-        if let Some((_, node)) = self.scan().into_iter().find(|(process, _)| has_it(process)) {
-            return Some(ProcessOwner::Node(node));
+        let mut look = |process: Identity, owner| {
+            let sockets = sockets_of(process.pid);
+            if process.is_running() {
+                seen.extend(sockets.into_iter().map(|socket| (socket, owner)));
+            }
+            seen.remove(&inode)
+        };
+        let of_node = |(process, node)| (process, ProcessOwner::Node(node));
+        let mut clients = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        // Most connections come from processes that were seen before. The controller is the last,
+        // because it has the sockets of the proxies of all its runs.
+        let ours = clients.iter().copied().chain(Identity::of(std::process::id()));
+        let members = self.lock().clone().into_iter().map(of_node);
+        let known = members
+            .chain(ours.map(|process| (process, ProcessOwner::Harness)))
+            .find_map(|(process, owner)| look(process, owner));
+        if known.is_some() || !is_open() {
+            return known;
         }
-        let processes = processes();
-        let mut own = processes.iter().filter(|(pid, _)| is_descendant(**pid, &processes));
-        let (pid, stat) = own.find(|(pid, _)| has_open(**pid, &link))?;
-        let mut clients = clients();
+        if let Some(owner) = self.scan().into_iter().map(of_node).find_map(|it| look(it.0, it.1)) {
+            return Some(owner);
+        }
+        let processes = processes_except(&self.older);
+        // The caller is probably a client that has just started.
+        let mut own = processes.iter().rev().filter(|(pid, _)| is_descendant(**pid, &processes));
+        let (pid, stat) = own.find(|(pid, _)| sockets_of(**pid).contains(&inode))?;
         clients.retain(|process| process.is_running());
         clients.insert(Identity { pid: *pid, start_time: stat.start_time });
         Some(ProcessOwner::Harness)
@@ -248,10 +273,14 @@ pub(super) fn send(process: Identity, signal: Signal) -> io::Result<()> {
     if process.is_running() { handle.signal(signal) } else { Ok(()) }
 }
 
-fn has_open(pid: u32, link: &str) -> bool {
-    let Ok(files) = std::fs::read_dir(format!("/proc/{pid}/fd")) else { return false };
-    let is_link = |target: std::path::PathBuf| target.to_str() == Some(link);
-    files.flatten().any(|file| std::fs::read_link(file.path()).is_ok_and(is_link))
+/// Inodes of the sockets that a process has open.
+fn sockets_of(pid: u32) -> Vec<u64> {
+    let files = std::fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();
+    let inode = |file: std::fs::DirEntry| {
+        let target = std::fs::read_link(file.path()).ok()?;
+        target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()
+    };
+    files.filter_map(inode).collect()
 }
 
 fn hides_files(pid: u32) -> bool {
@@ -268,6 +297,16 @@ mod tests {
     use std::process::{Child, Command, Stdio};
 
     use super::*;
+
+    #[test]
+    fn one_search_answers_for_all_sockets_that_it_saw() {
+        let trees = ProcessTrees::new("a run".into());
+        let sockets = std::os::unix::net::UnixStream::pair().unwrap();
+        let inode = |socket| nix::sys::stat::fstat(socket).unwrap().st_ino;
+        let harness = Some(ProcessOwner::Harness);
+        assert_eq!(trees.owner_of_socket(inode(&sockets.0), &|| true), harness);
+        assert_eq!(trees.owner_of_socket(inode(&sockets.1), &|| panic!("it searches")), harness);
+    }
 
     /// Runs a shell that starts a process in a separate session and then ends. Returns the shell
     /// and the id of the process.
@@ -332,8 +371,8 @@ mod tests {
         let (caller, called) = (stream.local_addr().unwrap(), stream.peer_addr().unwrap());
         let inode = super::super::sockets::inode(caller, called).unwrap();
         let trees = ProcessTrees::new("a run".into());
-        assert_eq!(trees.owner_of_socket(inode), Some(ProcessOwner::Harness));
+        assert_eq!(trees.owner_of_socket(inode, &|| true), Some(ProcessOwner::Harness));
         drop(stream);
-        assert_eq!(trees.owner_of_socket(inode), None);
+        assert_eq!(trees.owner_of_socket(inode, &|| true), None);
     }
 }
