@@ -1,0 +1,112 @@
+//! Counts wrong answers: stale reads, wrong totals, and ids and tokens that were given before.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_history::{Call, Completion, Function, Nanos, Value, ValueId};
+
+use super::{Calls, Course, Extent, Symptom, ended};
+use crate::figures::stale_reads::staleness;
+
+/// Age from which an outdated final read is more than the usual delay of a replica.
+const LASTING_AGE: Nanos = Nanos::from_secs(1);
+
+pub(super) fn stale(calls: &Calls<'_>) -> Option<Extent> {
+    let values = calls.history.values();
+    // A compare-and-set also reads.
+    let as_read = |call: &Call| {
+        let (seen, _) = values.pair(call.result().filter(|_| call.function == Function::Cas)?)?;
+        Some(Call { function: Function::Read, completion: Completion::Ok(seen), ..*call })
+    };
+    let mut all = calls.all.clone();
+    all.extend(calls.all.iter().filter_map(as_read));
+    let ages = staleness(&all, values);
+    let oldest = ages.iter().flatten().copied().max()?;
+    for call in &mut all[calls.all.len()..] {
+        call.function = Function::Cas;
+    }
+    let reads = all.into_iter().zip(ages).filter_map(|(it, age)| Some((it, age?)));
+    of_reads(calls, Symptom::Stale(oldest), reads.collect())
+}
+
+pub(super) fn wrong_totals(calls: &Calls<'_>) -> Option<Extent> {
+    let values = calls.history.values();
+    let balance = |account: &ValueId| match values.get(values.pair(*account)?.1) {
+        Value::Int(balance) => Some(i128::from(balance)),
+        _ => None,
+    };
+    let total = |it: &Call| values.list(it.result()?)?.iter().map(balance).sum::<Option<i128>>();
+    let mut first = BTreeMap::new();
+    let reads = calls.all.iter().filter(|call| call.function.is_read()).filter_map(|call| {
+        let total = total(call)?;
+        let is_right = *first.entry(call.key).or_insert(total) == total;
+        Some((*call, if is_right { Nanos::ZERO } else { Nanos::MAX }))
+    });
+    of_reads(calls, Symptom::WrongTotal, reads.collect())
+}
+
+/// Extent of the reads whose age is not zero.
+fn of_reads(calls: &Calls<'_>, symptom: Symptom, mut reads: Vec<(Call, Nanos)>) -> Option<Extent> {
+    reads.sort_by_key(|(call, _)| call.invoked);
+    let mut first_changes = BTreeMap::new();
+    for call in calls.all.iter().filter(|it| !it.function.is_read()) {
+        first_changes.entry(call.key).or_insert(call.invoked);
+    }
+    // For each node and key with a wrong read, whether the last read was a wrong final one.
+    let mut stays = BTreeMap::new();
+    // Nodes that have not been right since their last wrong read, with that read.
+    let mut behind = BTreeMap::new();
+    for (call, age) in &reads {
+        if *age > Nanos::ZERO {
+            stays.insert((call.node, call.key), calls.is_final(call) && *age >= LASTING_AGE);
+            behind.insert(call.node, call.invoked);
+            continue;
+        }
+        // A node that stays behind is still right about keys that have not changed.
+        let is_mended = stays.remove(&(call.node, call.key)).is_some();
+        let is_new = first_changes.get(&call.key) > behind.get(&call.node);
+        let is_filled = call.result().is_some_and(|it| it.to_small().is_some_and(|it| it > 0));
+        if is_mended || (is_new && is_filled) {
+            behind.remove(&call.node);
+        }
+    }
+    let course = match (stays.values().any(|it| *it), behind.is_empty()) {
+        (true, _) => Course::Lasting,
+        (false, true) => Course::Passing,
+        (false, false) => Course::NotKnown,
+    };
+    Extent::of(
+        symptom,
+        reads.iter().filter(|it| it.1 > Nanos::ZERO).map(|it| it.0).collect(),
+        course,
+    )
+}
+
+pub(super) fn reused_ids(calls: &Calls<'_>) -> Option<Extent> {
+    let mut given = BTreeSet::new();
+    let requests = calls.all.iter().filter(|call| call.function == Function::Generate);
+    let reused = requests.filter(|it| it.result().is_some_and(|id| !given.insert((it.key, id))));
+    Extent::of(Symptom::ReusedId, reused.copied().collect(), Course::NotKnown)
+}
+
+pub(super) fn old_tokens(calls: &Calls<'_>) -> Option<Extent> {
+    let token = |call: &Call| match calls.history.value(call.result()?) {
+        Value::Int(token) if call.function == Function::Acquire => Some((*call, token)),
+        _ => None,
+    };
+    let grants: Vec<(Call, i64)> = calls.all.iter().filter_map(token).collect();
+    let mut by_end = grants.clone();
+    by_end.sort_by_key(|(call, _)| ended(call));
+    let mut by_end = by_end.into_iter().peekable();
+    let (mut highest, mut cases) = (BTreeMap::new(), Vec::new());
+    for (call, token) in grants {
+        while let Some((earlier, token)) = by_end.next_if(|it| ended(&it.0) < call.invoked_at) {
+            let known = highest.entry(earlier.key).or_insert((token, earlier.process));
+            *known = (*known).max((token, earlier.process));
+        }
+        // The holder of a reentrant lock gets its own token again.
+        if highest.get(&call.key).is_some_and(|it| token <= it.0 && *it != (token, call.process)) {
+            cases.push(call);
+        }
+    }
+    Extent::of(Symptom::OldToken, cases, Course::NotKnown)
+}
