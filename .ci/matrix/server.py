@@ -230,6 +230,8 @@ def main() -> None:
     with log:
         if "disturbed-once" in switches and len(log.runs) > int(first):
             switches.remove("disturbance-first")
+        if "starts-later" in switches and len(log.runs) > int(first):
+            switches.remove("crash-at-start")
         replica = Replica(log, set(switches if int(first) <= len(log.runs) <= int(last) else ()))
         replica.start()
     if "pauses" in switches:

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_history::{Check, Nanos, RunLine, Seed, Status};
 
 use crate::batches::batch::{Batch, BatchRun, Gap, Passed};
+use crate::known::ListedFinding;
 use crate::run::status::RunStatus;
 
 /// Content of `hunt.json`.
@@ -33,7 +34,7 @@ pub struct HuntReport {
     pub shard: Option<String>,
     /// The exit code.
     pub exit: u8,
-    /// The exit code without `--fail-on`.
+    /// The exit code without `--fail-on`, and with known findings.
     pub status: u8,
     /// Reason why the hunt is not complete.
     pub missing: Option<String>,
@@ -51,6 +52,12 @@ pub struct HuntReport {
     pub digest: Option<String>,
     /// Earlier findings that were tried again, then the new ones.
     pub findings: Vec<HuntFinding>,
+    /// Findings as new, known or no longer seen; empty without a file of known findings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub listed: Vec<ListedFinding>,
+    /// The first run with each known finding.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub known_runs: Vec<RunLine>,
     /// Kept runs without a verdict.
     pub other_runs: Vec<RunLine>,
     /// Gates of the hunt as a whole; empty after a violation.
@@ -81,6 +88,9 @@ pub struct RunCounts {
     pub valid: u64,
     /// Runs with a violation that the claim does not allow.
     pub invalid: u64,
+    /// Those of them that pass apart from known findings.
+    #[serde(default)]
+    pub known: u64,
     /// Inconclusive runs.
     pub unknown: u64,
     /// Those of them with a violation that the claim does not allow.
@@ -101,6 +111,7 @@ impl HuntReport {
             (&mut self.runs.made, shard.runs.made),
             (&mut self.runs.valid, shard.runs.valid),
             (&mut self.runs.invalid, shard.runs.invalid),
+            (&mut self.runs.known, shard.runs.known),
             (&mut self.runs.unknown, shard.runs.unknown),
             (&mut self.runs.unconfirmed, shard.runs.unconfirmed),
             (&mut self.runs.harness, shard.runs.harness),
@@ -129,6 +140,8 @@ impl HuntReport {
             self.coverage.push(Check { name: format!("{} in shard {name}", row.name), ..row });
         }
         self.other_runs.extend(shard.other_runs);
+        self.known_runs.extend(shard.known_runs);
+        shard.listed.into_iter().for_each(|it| it.add_to(&mut self.listed));
     }
 
     /// The hunt as a batch of its kept runs, for JUnit and for lists of a store.
@@ -138,7 +151,7 @@ impl HuntReport {
             line.words.insert(0, format!("needs: {}", finding.needs));
             Some(RunLine { repeat: finding.command.clone(), shrunk_from: None, ..line })
         });
-        let lines = examples.chain(self.other_runs.iter().cloned());
+        let lines = examples.chain(self.other_runs.iter().chain(&self.known_runs).cloned());
         let is_failure = self.run_status() == RunStatus::HarnessError;
         let HuntReport { operations, faults, .. } = *self;
         Batch {

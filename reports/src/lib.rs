@@ -22,6 +22,8 @@ mod figures;
 mod grades;
 #[doc(hidden)]
 pub mod hunt;
+#[doc(hidden)]
+pub mod known;
 mod policy;
 mod released;
 mod run;

@@ -21,6 +21,7 @@ use crate::explore::ExploreArgs;
 use crate::export::ExportArgs;
 use crate::hunt::HuntArgs;
 use crate::job::JobArgs;
+use crate::known::{KnownArgs, KnownFile};
 use crate::list::ListArgs;
 use crate::maelstrom::{MaelstromArgs, with_maelstrom_words};
 use crate::manual::{HelpArgs, ManArgs};
@@ -69,6 +70,9 @@ pub(crate) struct Cli {
     /// Also print the checks that passed.
     #[arg(short, long, global = true, display_order = 902)]
     pub verbose: bool,
+    /// Choice of the known findings.
+    #[command(flatten)]
+    pub known: KnownFile,
 }
 
 impl Cli {
@@ -79,8 +83,10 @@ impl Cli {
     pub(crate) fn of_process() -> Result<Cli, clap::Error> {
         let words = with_maelstrom_words(std::env::args_os().collect::<Vec<_>>())?;
         let program = short_help::if_asked(groups::with_groups(Cli::command()), &words);
-        let matches = program.try_get_matches_from(words);
-        Cli::from_arg_matches_mut(&mut matches.map_err(tips::with_tip)?)
+        let matches = program.try_get_matches_from(words).map_err(tips::with_tip)?;
+        let mut cli = Cli::from_arg_matches(&matches)?;
+        cli.known.follow_project(&matches);
+        Ok(cli)
     }
 }
 
@@ -124,6 +130,8 @@ pub(crate) enum Command {
     Show(ShowArgs),
     /// Write the history of a run as EDN, for Elle and Knossos.
     Export(ExportArgs),
+    /// Accept the violations of a run as known, or list the known ones.
+    Known(KnownArgs),
     /// Write a folder for your own system.
     New(NewArgs),
     /// List systems, workloads, nemeses, models, bugs and runs.

@@ -20,6 +20,7 @@ mod hunt;
 mod index;
 mod interrupts;
 mod job;
+mod known;
 mod launch;
 mod list;
 mod maelstrom;
@@ -156,6 +157,7 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
         environment::require_command_files()?;
         environment::require_threads()?;
     }
+    known::load(cli)?;
     match &cli.command {
         Command::Run(args) => run::command(cli, args),
         Command::Hunt(args) => hunt::command(cli, args),
@@ -171,6 +173,7 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
         Command::Show(args) => show::command(cli, args),
         Command::Shrink(args) => shrink::command(cli, args),
         Command::Replay(args) => replay::command(cli, args),
+        Command::Known(args) => known::command(cli, args),
         Command::New(args) => new::command(args),
         Command::List(args) => list::command(cli, args),
         Command::Doctor(args) => doctor::command(cli, args),
@@ -215,6 +218,7 @@ fn starts_threads(command: &Command) -> bool {
         | Command::Clean(_)
         | Command::Index(_)
         | Command::Merge(_)
+        | Command::Known(_)
         | Command::New(_)
         | Command::Help(_)
         | Command::Schema(_)

@@ -6,7 +6,7 @@ mod file;
 mod location;
 
 pub(crate) use args::ProjectArgs;
-pub(crate) use location::is_found;
+pub(crate) use location::{is_found, is_of_stranger, nearest};
 
 use std::sync::Arc;
 

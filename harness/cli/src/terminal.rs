@@ -42,6 +42,7 @@ impl Cli {
         context.command = output::program();
         context.program = Some(THIS_PROGRAM.into());
         context.has_project = project::is_found();
+        context.known = self.known.loaded();
         context.observer = Arc::new(Terminal::default());
         context
     }

@@ -255,7 +255,11 @@ impl RunningBatch<'_> {
         if !is_stored {
             self.unsaved = Some(Unsaved::Lines);
         }
-        self.keep_next_step(Status::of_code(line.exit), step, is_kept);
+        self.keep_next_step(
+            FullStatus::of_line(&line).known.map_or(Status::of_code(line.exit), |_| Status::Valid),
+            step,
+            is_kept,
+        );
         if let Some(removed_id) = removed_id {
             let is_gone = is_stored && discard(context, &removed_id);
             if !is_gone && !is_kept {
@@ -271,7 +275,10 @@ impl RunningBatch<'_> {
     }
 
     fn count_if_unknown(&mut self, line: &RunLine) {
-        self.tallies.unknown += u64::from(line.verdict == Verdict::Unknown);
+        self.tallies.unknown += u64::from(
+            line.verdict == Verdict::Unknown
+                || FullStatus::of_line(line).known == Some(Status::Unknown),
+        );
     }
 
     /// Says how a run ended.

@@ -7,6 +7,7 @@ use tribunal_history::Status;
 
 use crate::clusters::ClusterKind;
 use crate::failure::Failure;
+use crate::known::KnownFindings;
 use crate::observer::Observer;
 use crate::observer::interrupts::InterruptCounter;
 use crate::system::SystemUnderTest;
@@ -25,6 +26,8 @@ pub struct Context {
     pub has_project: bool,
     /// Receiver of progress, and source of interrupts.
     pub observer: Arc<dyn Observer>,
+    /// Violations that fail no run.
+    pub known: Arc<KnownFindings>,
     pub(crate) own: OwnParts,
 }
 
@@ -52,6 +55,7 @@ impl Context {
             program: None,
             has_project: false,
             observer: Arc::new(Silent),
+            known: Arc::default(),
             own: OwnParts::default(),
         }
     }

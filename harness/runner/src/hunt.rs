@@ -8,6 +8,7 @@ mod clock;
 mod counting;
 mod evidence;
 mod findings;
+mod known;
 mod merge;
 mod planned;
 mod results;

@@ -22,7 +22,7 @@
 // A module imports only modules that come before it here. A test of the repository checks that.
 //
 // - basics: failure, text, suggest, input, observer, released, export
-// - inputs: system, workload, settings, clusters, context, suggestions, environment
+// - inputs: system, workload, settings, known, clusters, context, suggestions, environment
 // - one run: store, plan, check, run, doctor, evidence
 // - many runs: regression, shrink, batch, campaign, job, hunt, replay
 // - callers: test, unstable
@@ -40,6 +40,7 @@ mod failure;
 mod hunt;
 mod input;
 mod job;
+mod known;
 #[cfg(test)]
 mod mutation_tests;
 #[cfg(test)]

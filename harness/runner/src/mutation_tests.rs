@@ -7,6 +7,7 @@ use tribunal_history::{Bundle, Nanos, Plan, Promise, RunPlan, Status, TestFile};
 
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::known::{KnownEntry, KnownFindings};
 use crate::mutator::{mutate, mutate_text};
 use crate::plan::{PreparedTest, prepare_from, spec};
 use crate::run::sim_summary;
@@ -57,6 +58,17 @@ fn runs(prepared: Result<PreparedTest, Failure>) -> bool {
         assert_ne!(sim_summary(&prepared, false, &AtomicU32::new(0)).status, Status::Bug);
     }
     true
+}
+
+#[test]
+fn mutated_known_findings_are_read_as_they_are_written() {
+    let parse = |text: String| KnownFindings::parse("file".as_ref(), text, "store".as_ref());
+    mutate_text(&[include_str!("../../../scripts/nightly/known-findings.toml")], 1_000, |text| {
+        let Ok(known) = parse(text.to_owned()) else { return false };
+        let written = known.entries.iter().map(KnownEntry::table).collect();
+        assert_eq!(parse(written).unwrap().entries, known.entries);
+        true
+    });
 }
 
 #[test]

@@ -8,6 +8,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 use tribunal_history::{RunLine, Seed, Status};
 use tribunal_reports::hunt::Streak;
+use tribunal_reports::known::{ListedFinding, status_apart};
 
 use crate::clusters::abilities;
 use crate::context::Context;
@@ -32,12 +33,17 @@ pub struct Retested {
     pub document: Value,
     /// Runs without a violation, including those of earlier hunts.
     pub(crate) streak: Streak,
+    /// Known findings of those runs.
+    pub(crate) known: Vec<ListedFinding>,
 }
 
 impl Retested {
     /// The result as `--fail-on` sees it.
     pub fn full_status(&self) -> FullStatus {
-        let has_violation = self.failed.as_ref().is_some_and(|(_, line)| line.has_violation());
+        let has_violation = self
+            .failed
+            .as_ref()
+            .is_some_and(|(_, line)| line.has_violation() && status_apart(line).is_none());
         FullStatus { has_violation, ..FullStatus::of(self.status) }
     }
 }
@@ -101,6 +107,7 @@ pub(crate) fn continue_regression(
     let made = runs.made;
     let (status, mut sentence) = match (&failed, runs.lack(policy(left))) {
         (Some((_, line)), _) => early_end(line, made),
+        (None, None) if !runs.known.is_empty() => (Status::Valid, "had only known findings".into()),
         (None, None) if made == 1 => (Status::Valid, "passed: no violation in 1 run".into()),
         (None, None) => (Status::Valid, format!("passed: no violation in {made} runs")),
         _ if counter.is_interrupted() => (Status::Interrupted, "was interrupted".to_owned()),
@@ -109,17 +116,22 @@ pub(crate) fn continue_regression(
     if status == Status::Valid && (needed as i64) < file.head.runs {
         sentence += &format!(", but only {} would show that the failure is gone", file.head.runs);
     }
+    context.known.complete(&mut runs.known, &[]);
+    sentence.extend(runs.known.iter().map(|it| format!("\n  {}", it.sentence())));
     let sentence = format!("the regression test {sentence}");
     let run = failed.as_ref().map(|(run, _)| &run.trial.run_id);
     let document = json!({ "asked": asked, "made": made, "run": run, "sentence": sentence, "exit": status.code() });
     // Passes count for later hunts only if the failure had its conditions.
     let passed = if runs.lack(policy(1)).is_none() { runs.evidence.conclusive() } else { 0 };
     let streak = Streak { made, passed: earlier.passed.saturating_add(passed), needed };
-    Ok(Some(Retested { status, failed, sentence, document, streak }))
+    Ok(Some(Retested { status, failed, sentence, document, streak, known: runs.known }))
 }
 
 /// Result of a test that the run with this line and number has ended.
 fn early_end(line: &RunLine, number: u64) -> (Status, String) {
+    if let Some(apart) = status_apart(line) {
+        return (apart, format!("ended in run {number} without a result"));
+    }
     let status = Status::of_line(line);
     let sentence = match status {
         Status::Invalid => format!("failed in run {number}"),

@@ -4,6 +4,7 @@ mod attempt;
 mod causes;
 pub(crate) mod claims;
 mod grades;
+pub(crate) mod known;
 mod live_cluster;
 pub(crate) mod memory;
 mod message_diagram;
@@ -133,14 +134,21 @@ impl FullStatus {
     pub(crate) fn of_run(done: &FinishedRun) -> FullStatus {
         FullStatus {
             status: done.status(),
+            known: done.known_status(false),
             is_missed: is_missed(&done.trial),
             has_violation: done.trial.forbidden_violations().next().is_some(),
         }
     }
 
+    /// As [`FullStatus::of_run`], where a batch judges the shared gates of a known finding.
+    pub(crate) fn in_batch(done: &FinishedRun) -> FullStatus {
+        FullStatus { known: done.known_status(true), ..FullStatus::of_run(done) }
+    }
+
     pub(crate) const fn of_summary(run: &SimSummary) -> FullStatus {
         FullStatus {
             status: run.status,
+            known: if run.is_known { Some(run.status) } else { None },
             is_missed: run.is_missed,
             has_violation: run.has_violation,
         }

@@ -74,7 +74,11 @@ pub(crate) fn shrink_run(
     kind: Option<&FailureKind>,
     budget: Duration,
 ) -> Result<Shrunk, Failure> {
-    let (folder, trial) = find_run(&context.store, name)?;
+    let (folder, mut trial) = find_run(&context.store, name)?;
+    // Without the file, the user wants the known finding itself shrunk.
+    if context.known.path.is_none() {
+        tribunal_reports::known::unmark_known(&mut trial);
+    }
     let stored = StoredRun { folder, trial };
     let Settings { system, maelstrom, sites, origins, .. } = settings.clone();
     let settings = Settings { system, maelstrom, sites, origins, ..Settings::default() };

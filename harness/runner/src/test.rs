@@ -20,6 +20,7 @@ use crate::batch::run_batch;
 use crate::clusters;
 use crate::context::Context;
 use crate::failure::{Failure, usage};
+use crate::known::KnownFindings;
 use crate::observer::Observer;
 use crate::plan::{PreparedTest, prepare};
 use crate::regression::{Retested, run_regression};
@@ -112,7 +113,18 @@ impl Test {
     /// if this program is not there.
     pub fn store(mut self, folder: impl Into<PathBuf>) -> Test {
         self.context.store = folder.into();
+        Arc::make_mut(&mut self.context.known).store.clone_from(&self.context.store);
         self
+    }
+
+    /// Reads a file such as `known-findings.toml`. A run whose violations all have an entry keeps
+    /// its verdict, and gets the status that it has apart from them.
+    ///
+    /// # Errors
+    /// If the file cannot be read or has an error.
+    pub fn known_findings(mut self, file: impl AsRef<Path>) -> Result<Test, Failure> {
+        self.context.known = Arc::new(KnownFindings::read(file.as_ref(), &self.context.store)?);
+        Ok(self)
     }
 
     /// Sets the path of the executable `tribunal` of this version. Only containers and live runs of

@@ -9,6 +9,7 @@ pub use crate::export::Export;
 pub use crate::failure::{at_line, usage};
 pub use crate::hunt::{EndedHunt, HuntSettings, hunt, merge_hunts};
 pub use crate::input::{Pipes, read_text};
+pub use crate::known::{KnownEntry, KnownFindings};
 pub use crate::observer::interrupts::InterruptCounter;
 pub use crate::plan::{
     PreparedTest, isolation_levels, prepare, served_by, spec, spec_for_any_folder,
@@ -17,6 +18,7 @@ pub use crate::regression::{Retested, run_regression};
 #[cfg(feature = "schema")]
 pub use crate::released::schedule_file::WrittenSchedule;
 pub use crate::replay::{ReplaySettings, replay};
+pub use crate::run::known::{Addition, add_known};
 pub use crate::run::sim::trace;
 pub use crate::run::{FinishedRun, prepare_run, report_page, run, workload_and_nemesis};
 pub use crate::settings::threshold::Threshold;

@@ -214,3 +214,15 @@ pub(crate) fn can_judge(system: &dyn SystemUnderTest, workload: &Workload) -> bo
     let needs_reports = claim.rungs.iter().any(|level| is_of_leaders(level.promise));
     workload.can_judge(&claim) && !(needs_reports && system.programs().is_some())
 }
+
+/// Workload of a stored plan, as far as its checkers need it.
+pub(crate) fn of_stored(plan: &tribunal_history::Plan) -> Option<Workload> {
+    let own = plan.mix.as_ref().map(|mix| {
+        let described = match mix.functions.is_empty() {
+            true => of_generator(&plan.workload, mix),
+            false => tribunal_workloads::user_workload(&plan.workload, mix).copied(),
+        };
+        described.unwrap_or(of_object(mix.object))
+    });
+    own.or_else(|| tribunal_workloads::find(&plan.workload).copied())
+}

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::{Check, GateKind, Nanos, PartitionTotals, RunLine};
+use tribunal_history::{Check, GateKind, Nanos, PartitionTotals, RunLine, Status};
 
 use crate::batches::parts::Part;
 use crate::batches::shown_status::ShownStatus;
+use crate::known::status_apart;
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, listed};
 
@@ -94,6 +95,8 @@ pub(crate) struct Tally {
     pub(crate) unknown: u64,
     /// Number of runs with a violation that the claim does not allow, whatever their status.
     violated: u64,
+    /// Number of invalid runs whose violations are all known.
+    known: u64,
     /// Number of runs that missed a threshold, whatever their status.
     pub(crate) missed: u64,
     /// Number of runs that did not pass, for any reason.
@@ -115,7 +118,10 @@ impl Tally {
             tally.missed += u64::from(!line.missed_thresholds.is_empty());
             tally.failed += u64::from(ShownStatus::of_line(line) != ShownStatus::PASSED);
             match RunStatus::of_line(line) {
-                RunStatus::Invalid => tally.invalid += 1,
+                RunStatus::Invalid => {
+                    tally.invalid += 1;
+                    tally.known += u64::from(status_apart(line).is_some());
+                }
                 RunStatus::HarnessError => tally.harness += 1,
                 RunStatus::Unknown => tally.unknown += 1,
                 RunStatus::Valid => {}
@@ -147,6 +153,11 @@ impl Tally {
             (_, 0) => format!("No violation found in {runs}"),
             (_, invalid) => format!("{invalid} of {runs} found a violation"),
         };
+        match self.known {
+            0 => {}
+            all if all == self.invalid => sentence.push_str(", but no new one"),
+            some => sentence.push_str(&format!(", {some} of them only known ones")),
+        }
         if self.harness > 0 {
             sentence.push_str(&format!("; the harness broke in {}", self.harness));
         }
@@ -195,7 +206,7 @@ impl Batch {
         let gate = self.coverage.iter().find(|row| row.shared && row.passed == Some(false));
         let gate = gate.map(|row| format!(": no run passed the gate '{}'", clean(&row.name, 200)));
         let untested = match gate {
-            _ if tally.runs == 0 || tally.invalid > 0 => String::new(),
+            _ if tally.runs == 0 || tally.invalid > tally.known => String::new(),
             _ if self.has_tested_nothing() => {
                 format!("Nothing was tested conclusively{}. ", gate.unwrap_or_default())
             }
@@ -265,7 +276,12 @@ impl Batch {
     /// The runs, sorted by status, the worst first. Runs with the same status stay in order.
     pub(crate) fn worst_first(&self) -> Vec<&BatchRun> {
         let mut runs = self.tested();
-        runs.sort_by_cached_key(|run| ShownStatus::of_line(&run.line).severity());
+        runs.sort_by_cached_key(|run| {
+            (
+                status_apart(&run.line) == Some(Status::Valid),
+                ShownStatus::of_line(&run.line).severity(),
+            )
+        });
         runs
     }
 }

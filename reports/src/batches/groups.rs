@@ -7,6 +7,7 @@ use tribunal_history::{RunLine, Verdict};
 use crate::batches::batch::{Batch, BatchRun, cell, cell_of, operations};
 use crate::batches::rate::rate_words;
 use crate::batches::shown_status::ShownStatus;
+use crate::known::status_apart;
 use crate::released::missed;
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};
@@ -326,6 +327,7 @@ fn kind(line: &RunLine) -> String {
         (RunStatus::HarnessError, _) => String::new(),
         (_, "gate") => line.points.first().map_or(String::new(), |point| clean(&point.name, 100)),
         (_, "") => "unknown".into(),
+        (_, kind) if status_apart(line).is_some() => format!("{} (known)", clean(kind, 100)),
         (_, kind) => clean(kind, 100),
     }
 }

@@ -2,6 +2,7 @@
 
 use tribunal_history::{RunLine, Status};
 
+use crate::known::status_apart;
 use crate::run::status::RunStatus;
 
 /// Result that the reports of many runs show for a run, a combination or a batch.
@@ -72,6 +73,7 @@ pub(crate) fn reason(line: &RunLine) -> String {
     match ShownStatus::of_line(line) {
         ShownStatus::PASSED => String::new(),
         ShownStatus::Missed => format!("missed {}", line.missed_thresholds.join("; ")),
+        _ if status_apart(line).is_some() => format!("known: {}", line.sentence),
         ShownStatus::Status(_) => line.sentence.clone(),
     }
 }

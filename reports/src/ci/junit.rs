@@ -9,14 +9,15 @@ use std::collections::BTreeMap;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use tribunal_history::{
-    Check, ExpectedViolation, Finding, GateKind, Nanos, Point, Record, RunLine, Seed, Status,
-    Trial, Verdict,
+    Check, ExpectedViolation, Finding, GateKind, Nanos, Point, Record, RunLine, RunState, Seed,
+    Status, Trial, Verdict,
 };
 
 use crate::batches::batch::{Batch, Gap, cell, cell_of};
 use crate::batches::shown_status::ShownStatus;
 use crate::faults::view::fault_views;
 use crate::figures::run_line::{finding, gate, harness, slug};
+use crate::known::{self, LISTED_MAX, ListedFinding, Novelty, is_of_comparison, status_apart};
 use crate::released::{is_grade, missed};
 use crate::run::status::RunStatus;
 use crate::run::summary::{Summary, worst};
@@ -32,6 +33,8 @@ const LINES_MAX: usize = 80;
 const LINE_MAX: usize = 300;
 /// Type of the failure for a missed threshold.
 const THRESHOLD_KIND: &str = "threshold";
+/// Reason for skipping a violation that an entry covers.
+const KNOWN: &str = "known finding";
 /// Characters that XML 1.0 forbids and `quick_junit` does not remove.
 const NOT_XML: [char; 2] = ['\u{fffe}', '\u{ffff}'];
 
@@ -70,19 +73,23 @@ fn run_suite(trial: &Trial, record: &Record) -> TestSuite {
         let ExpectedViolation { finding, reason } = expected;
         property(&mut suite, "expected violation", &format!("{}: {reason}", finding.summary));
     }
+    known::sentences(trial).for_each(|it| property(&mut suite, "finding", &it));
     let worst_finding = worst(trial);
     let mut cases: Vec<TestCase> = trial
         .findings
         .iter()
         .map(|it| {
             let is_worst = worst_finding.is_some_and(|worst| std::ptr::eq(worst, it));
-            case(&class, &finding(it), &explanation(trial, it, is_worst))
+            let case = case(&class, &finding(it), &explanation(trial, it, is_worst));
+            if known::is_known(it) { skipped(case, KNOWN) } else { case }
         })
         .collect();
     cases.extend(trial.gates.iter().map(|check| case(&class, &gate(check), &repeat(trial))));
-    cases.extend(trial.health.iter().filter(|it| !is_grade(it)).map(|check| health(&class, check)));
+    let rows = trial.health.iter().filter(|it| !is_grade(it) && !is_of_comparison(&it.name));
+    cases.extend(rows.map(|check| health(&class, check)));
     cases.extend(harness(trial).map(|point| case(&class, &point, &repeat(trial))));
-    if !cases.iter().any(fails) && RunStatus::of(trial) != RunStatus::Valid {
+    let is_known = trial.findings.iter().any(known::is_known) && trial.state == RunState::Finished;
+    if !cases.iter().any(fails) && !is_known && RunStatus::of(trial) != RunStatus::Valid {
         let summary = Summary::new(trial, record, &fault_views(trial, record));
         cases.push(undecided(&class, &summary.sentence, &repeat(trial)));
     }
@@ -107,7 +114,18 @@ pub fn batch_junit_for_exit(
     exit: Status,
     counts: &dyn Fn(&RunLine) -> bool,
 ) -> String {
+    listing_junit(batch, exit, counts, &[])
+}
+
+/// Like [`batch_junit_for_exit`], with a suite that lists these findings.
+pub fn listing_junit(
+    batch: &Batch,
+    exit: Status,
+    counts: &dyn Fn(&RunLine) -> bool,
+    findings: &[ListedFinding],
+) -> String {
     let mut suites = batch_suites(batch, RunStatus::from(exit) != RunStatus::Valid, counts);
+    suites.extend((!findings.is_empty()).then(|| findings_suite(batch, exit, findings)));
     if exit != Status::Valid && suites.iter().all(|suite| suite.failures + suite.errors == 0) {
         let mut suite = TestSuite::new(batch_suite_name("batch", batch));
         let words = format!("the command ended with exit code {}; see its output", exit.code());
@@ -115,6 +133,26 @@ pub fn batch_junit_for_exit(
         suites.insert(0, suite);
     }
     file(&batch.title, suites)
+}
+
+/// A new finding fails if the command does, a known one is skipped, and one that was not seen
+/// passes. The name of a case has no state, so that dashboards can follow it over the nights.
+fn findings_suite(batch: &Batch, exit: Status, findings: &[ListedFinding]) -> TestSuite {
+    let mut suite = TestSuite::new(batch_suite_name("findings", batch));
+    for finding in findings.iter().take(LISTED_MAX) {
+        let mut status = match finding.state {
+            Novelty::New if exit == Status::Invalid => {
+                TestCaseStatus::non_success(NonSuccessKind::Failure)
+            }
+            Novelty::New | Novelty::Known => TestCaseStatus::skipped(),
+            Novelty::NoLongerSeen => TestCaseStatus::success(),
+        };
+        status.set_type(finding.state.words()).set_message(finding.sentence());
+        let mut case = TestCase::new(clean(&finding.title, LINE_MAX), status);
+        case.set_classname("findings").set_system_out(finding.sentence());
+        suite.add_test_case(case);
+    }
+    suite
 }
 
 fn batch_suites(
@@ -140,17 +178,21 @@ fn batch_suites(
 /// Marks the problems in a suite as skipped, except missed thresholds, which always count.
 fn accepted(mut suite: TestSuite) -> TestSuite {
     (suite.tests, suite.failures, suite.errors) = (0, 0, 0);
-    for mut case in std::mem::take(&mut suite.test_cases) {
-        if let TestCaseStatus::NonSuccess { ty, message, description, .. } = &case.status
-            && ty.as_deref() != Some(THRESHOLD_KIND)
-        {
-            let why = format!("accepted by --fail-on: {}", message.as_deref().unwrap_or_default());
-            let (ty, description) = (ty.clone(), description.clone());
-            case.status = TestCaseStatus::Skipped { message: Some(why.into()), ty, description };
-        }
-        suite.add_test_case(case);
+    for case in std::mem::take(&mut suite.test_cases) {
+        suite.add_test_case(skipped(case, "accepted by --fail-on"));
     }
     suite
+}
+
+fn skipped(mut case: TestCase, reason: &str) -> TestCase {
+    if let TestCaseStatus::NonSuccess { ty, message, description, .. } = &case.status
+        && ty.as_deref() != Some(THRESHOLD_KIND)
+    {
+        let why = format!("{reason}: {}", message.as_deref().unwrap_or_default());
+        let (ty, description) = (ty.clone(), description.clone());
+        case.status = TestCaseStatus::Skipped { message: Some(why.into()), ty, description };
+    }
+    case
 }
 
 /// Suite of the batch as a whole: its valid parts, the number of runs without a summary, and the
@@ -215,9 +257,16 @@ fn line_suite(line: &RunLine) -> TestSuite {
     }
     let mut lines = line.words.clone();
     lines.push(format!("repeat: {}", line.repeat));
-    let mut cases: Vec<TestCase> =
-        line.points.iter().map(|point| case(&class, point, &lines)).collect();
-    if !cases.iter().any(fails) && RunStatus::of_line(line) != RunStatus::Valid {
+    let apart = status_apart(line).map(RunStatus::from);
+    let of_point = |point: &Point| {
+        let is_known =
+            apart.is_some_and(|it| it == RunStatus::Valid || point.verdict == Verdict::Invalid);
+        let case = case(&class, point, &lines);
+        if is_known { skipped(case, KNOWN) } else { case }
+    };
+    let points = line.points.iter().filter(|point| !is_of_comparison(&point.kind));
+    let mut cases: Vec<TestCase> = points.map(of_point).collect();
+    if !cases.iter().any(fails) && apart.unwrap_or(RunStatus::of_line(line)) != RunStatus::Valid {
         cases.push(undecided(&class, &line.sentence, &lines));
     }
     let repeat = &lines[line.words.len()..];

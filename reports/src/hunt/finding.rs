@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tribunal_history::{Nanos, RunLine, Verdict};
 
+use crate::known::Signature;
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};
 
@@ -20,6 +21,8 @@ pub enum FindingState {
     Unconfirmed,
     /// The regression test of an earlier hunt has not passed often enough yet.
     Undecided,
+    /// The regression test of an earlier hunt had only known findings.
+    Known,
     /// The regression test of an earlier hunt passed.
     Gone,
 }
@@ -69,6 +72,9 @@ pub struct HuntFinding {
     /// Runs of the regression test since then.
     #[serde(default)]
     pub streak: Streak,
+    /// Violations of the example, by which a later hunt sees that they have become known.
+    #[serde(default)]
+    pub signatures: Vec<Signature>,
 }
 
 /// Runs of a regression test without a violation. They add up over hunts.
@@ -107,7 +113,7 @@ impl HuntFinding {
         match self.state {
             FindingState::New | FindingState::Again => RunStatus::Invalid,
             FindingState::Unconfirmed | FindingState::Undecided => RunStatus::Unknown,
-            FindingState::Gone => RunStatus::Valid,
+            FindingState::Known | FindingState::Gone => RunStatus::Valid,
         }
     }
 
@@ -119,6 +125,7 @@ impl HuntFinding {
             FindingState::Again => format!("failed again after {seconds:.2} s"),
             FindingState::Unconfirmed => "unconfirmed".to_owned(),
             FindingState::Undecided => "undecided".to_owned(),
+            FindingState::Known => "only known findings in its test".to_owned(),
             FindingState::Gone => "gone".to_owned(),
         };
         format!("{result}: {}", clean(&self.kind, 200))

@@ -9,6 +9,7 @@ use super::words::ITEMS_MAX;
 use super::{HuntFinding, HuntReport, Night, time};
 use crate::batches::batch::length;
 use crate::batches::page::{SCRIPT, STYLE};
+use crate::known::{LISTED_MAX, ListedFinding};
 use crate::policy::policy;
 use crate::run::status::RunStatus;
 use crate::text::{capitalised, clean, thousands};
@@ -26,6 +27,7 @@ struct Page {
     title: String,
     headline: String,
     sentences: Vec<String>,
+    listed: Vec<[String; 6]>,
     cards: Vec<Card>,
     plot: String,
     reach: String,
@@ -49,6 +51,12 @@ struct Table {
     rows: Vec<Vec<String>>,
 }
 
+fn listed_row(finding: &ListedFinding) -> [String; 6] {
+    let ListedFinding { state, title, note, runs, nights } = finding;
+    let (first, last) = nights.clone().unwrap_or_default();
+    [state.words(), title, &thousands(*runs), &first, &last, note].map(|it| clean(it, 400))
+}
+
 impl HuntReport {
     /// Renders one offline HTML page of bounded size. `store` is put before the paths of reports.
     pub fn html(&self, store: &str) -> String {
@@ -64,9 +72,11 @@ impl HuntReport {
                 command: ("regression test", finding.test()),
             }
         };
-        let others = self.other_runs.iter().take(ITEMS_MAX).map(|line| Card {
+        let others = self.other_runs.iter().map(|line| (line, "Run without a verdict"));
+        let known = self.known_runs.iter().map(|line| (line, "Run with a known finding"));
+        let others = others.chain(known).take(ITEMS_MAX).map(|(line, heading)| Card {
             status: RunStatus::of_line(line),
-            heading: "Run without a verdict".to_owned(),
+            heading: heading.to_owned(),
             facts: vec![("what", clean(&what_happened(line), 300))],
             href: link(line),
             words: String::new(),
@@ -87,6 +97,7 @@ impl HuntReport {
                 .map(|it| capitalised(it))
                 .collect(),
             cards: self.shown_findings().into_iter().map(of_finding).chain(others).collect(),
+            listed: self.listed.iter().take(LISTED_MAX).map(listed_row).collect(),
             plot: plot(&self.nights),
             reach: self.reach(),
             tables: self.tables(),

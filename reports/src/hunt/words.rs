@@ -8,6 +8,7 @@ use crate::Style;
 use crate::batches::batch::length;
 use crate::batches::markdown::push_coverage;
 use crate::ci::annotations::{ERRORS_MAX, error};
+use crate::known::{LISTED_MAX, ListedFinding, Novelty};
 use crate::run::markdown::{escaped, fenced};
 use crate::run::status::RunStatus;
 use crate::text::{capitalised, clean, counted, thousands};
@@ -30,6 +31,7 @@ impl HuntReport {
         let mut out = format!("{}  {title}\n\n", style.paint(status.class(), status.word()));
         out += &format!("  {}: {}\n", self.headline(), self.effort());
         out.extend(self.untested().iter().map(|it| format!("  {}\n", style.paint("unknown", it))));
+        out.extend(self.listed_lines().map(|it| format!("  {it}\n")));
         out.push('\n');
         for finding in self.shown_findings() {
             out +=
@@ -66,6 +68,7 @@ impl HuntReport {
         let mut out = format!("### {} {}: {title}\n\n", status.mark(), status.word());
         out += &format!("**{}**\n\n{}.\n\n", self.headline(), self.effort());
         out.extend(self.untested().iter().map(|it| format!("{}.\n\n", escaped(&capitalised(it)))));
+        out.extend(self.listed_lines().map(|it| format!("- {}\n\n", escaped(&it))));
         for finding in self.shown_findings() {
             out += &format!(
                 "#### {} {}\n\n",
@@ -102,6 +105,17 @@ impl HuntReport {
         }
     }
 
+    fn listed_lines(&self) -> impl Iterator<Item = String> {
+        self.listed.iter().take(LISTED_MAX).map(ListedFinding::sentence)
+    }
+
+    fn has_only_known(&self) -> bool {
+        self.listed.iter().any(|it| it.state == Novelty::Known)
+            && self.runs.invalid == self.runs.known
+            && self.failing().next().is_none()
+            && !self.has_unconfirmed()
+    }
+
     fn failing(&self) -> impl Iterator<Item = &HuntFinding> {
         self.findings.iter().filter(|finding| finding.fails())
     }
@@ -116,6 +130,15 @@ impl HuntReport {
         let runs = counted(self.runs.made, "run", "runs");
         let found = self.failing().count() as u64;
         let mut sentence = match self.run_status() {
+            _ if self.has_only_known() && self.exit == 0 => {
+                format!("Only known findings in {runs}")
+            }
+            _ if self.has_only_known() => {
+                format!("Not everything was tested. Only known findings in {runs}")
+            }
+            RunStatus::Invalid if found == 0 && self.has_unconfirmed() => {
+                format!("A violation is unconfirmed after {runs}")
+            }
             RunStatus::Invalid if self.runs.made == 0 => {
                 counted(found, "earlier finding fails again", "earlier findings fail again")
             }
@@ -145,7 +168,8 @@ impl HuntReport {
 
     /// Sentences about what the hunt did not reach. A failed hunt ends early, and needs none.
     pub(super) fn untested(&self) -> Vec<String> {
-        let lists = self.not_reached.as_ref().filter(|_| self.run_status() != RunStatus::Invalid);
+        let went_on = self.run_status() != RunStatus::Invalid || self.has_only_known();
+        let lists = self.not_reached.as_ref().filter(|_| went_on);
         lists.map(NotReached::sentences).unwrap_or_default()
     }
 

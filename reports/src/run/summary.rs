@@ -88,6 +88,7 @@ impl Summary {
                     .health
                     .iter()
                     .filter(|it| it.kind() != GateKind::Exercised && !is_grade(it))
+                    .filter(|it| !crate::known::is_of_comparison(&it.name))
                     .map(health),
                 "health checks",
                 &mut cuts,
@@ -118,6 +119,7 @@ impl Summary {
             RunStatus::HarnessError => summary.describe_harness_error(trial),
             RunStatus::Valid => summary.describe_valid(trial, faults),
         }
+        summary.paragraph.extend(crate::known::sentences(trial));
         summary.add_exercised(trial);
         summary.add_reach_of_cuts(trial, record);
         summary.add_measurements(trial);
@@ -364,8 +366,8 @@ fn both_ends(error: &str) -> String {
 /// Finding that reports show first: one with the worst verdict, if possible with a witness.
 pub(crate) fn worst(trial: &Trial) -> Option<&Finding> {
     let verdict = trial.findings.iter().map(|it| it.verdict).max()?;
-    let mut worst = trial.findings.iter().filter(|it| it.verdict == verdict);
-    worst.clone().find(|it| it.witness.is_some()).or_else(|| worst.next())
+    let worst = trial.findings.iter().filter(|it| it.verdict == verdict);
+    worst.min_by_key(|it| (crate::known::is_known(it), it.witness.is_none()))
 }
 
 /// Expected violation that the sentence of a report describes. A shrunk run exists only to show

@@ -122,7 +122,7 @@ fn figures(run: &ListedRun) -> Group {
 
 fn checks(run: &ListedRun, trial: Option<&Trial>) -> Group {
     let mut group = Group::new("Checks");
-    for point in &run.line.points {
+    for point in run.line.points.iter().filter(|it| !crate::known::is_of_comparison(&it.kind)) {
         // The subject of a finding, such as a key, differs between runs with the same checker.
         let name = match point.kind.as_str() {
             "gate" => point.name.as_str(),

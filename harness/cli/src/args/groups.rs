@@ -6,7 +6,7 @@ use clap::Command;
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Test a system", &["demo", "run", "hunt", "maelstrom", "campaign", "job", "explore", "new"]),
     ("Examine a run", &["check", "show", "report", "replay", "shrink", "export"]),
-    ("Manage recorded runs", &["serve", "index", "merge", "clean"]),
+    ("Manage recorded runs", &["serve", "index", "merge", "known", "clean"]),
     ("About Tribunal", &["help", "list", "doctor"]),
 ];
 

@@ -36,13 +36,13 @@ pub(super) fn chosen(args: &ProjectArgs) -> Result<Option<PathBuf>, Failure> {
 }
 
 /// Relative path of the file in the working folder or the nearest folder above it.
-fn nearest() -> Option<PathBuf> {
+pub(crate) fn nearest() -> Option<PathBuf> {
     let folder = std::env::current_dir().ok()?;
     let levels = folder.ancestors().position(|folder| folder.join(FILE_NAME).is_file())?;
     Some(std::iter::repeat_n(Component::ParentDir, levels).collect::<PathBuf>().join(FILE_NAME))
 }
 
-fn is_of_stranger(path: &Path, user: u32) -> bool {
+pub(crate) fn is_of_stranger(path: &Path, user: u32) -> bool {
     let (file, folder) = (path.symlink_metadata(), path.with_file_name(".").metadata());
     let (Ok(file), Ok(folder)) = (file, folder) else { return false };
     folder.mode() & WRITABLE_BY_ALL != 0 && ![user, folder.uid()].contains(&file.uid())

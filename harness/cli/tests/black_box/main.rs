@@ -19,6 +19,7 @@ mod groups;
 mod hunt;
 mod jepsen;
 mod job;
+mod known;
 mod kubernetes;
 mod lenient;
 mod list_runs;

@@ -65,7 +65,7 @@ impl Tribunal {
 }
 
 /// The program under test. `TRIBUNAL_PROGRAM` names another build, to see a test fail on it.
-fn program() -> PathBuf {
+pub(crate) fn program() -> PathBuf {
     let other = std::env::var_os("TRIBUNAL_PROGRAM");
     other.map_or_else(|| env!("CARGO_BIN_EXE_tribunal").into(), PathBuf::from)
 }

@@ -40,6 +40,21 @@ pub struct Evidence {
     pub disturbances: Option<Disturbances>,
 }
 
+impl Evidence {
+    /// Circumstances of the run that this is the evidence of.
+    #[doc(hidden)]
+    pub fn circumstances(&self, trial: &Trial) -> Circumstances {
+        let mut disturbances = self.disturbances.clone().unwrap_or_else(|| {
+            let has_gap = trial.health_row(GateKind::CallsFollowed).is_some();
+            Disturbances { data_gap: has_gap.then_some(Nanos::ZERO), ..Disturbances::default() }
+        });
+        if disturbances.stalls.is_empty() {
+            disturbances.stalls.extend(self.stall);
+        }
+        Circumstances::new(trial, disturbances)
+    }
+}
+
 /// Runs the checkers, and stores findings, expected violations, the claim's gate and the verdict in
 /// `trial`, which has its state and its other gates already.
 pub fn judge_run(
@@ -49,17 +64,10 @@ pub fn judge_run(
     evidence: Evidence,
     budget: &Budget<'_>,
 ) {
+    let circumstances = evidence.circumstances(trial);
     let (of_rights, observed): (Vec<_>, Vec<_>) =
         evidence.observed.into_iter().partition(|finding| finding.checker == RIGHTS);
     if !evidence.is_cut_short {
-        let mut disturbances = evidence.disturbances.unwrap_or_else(|| {
-            let has_gap = trial.health_row(GateKind::CallsFollowed).is_some();
-            Disturbances { data_gap: has_gap.then_some(Nanos::ZERO), ..Disturbances::default() }
-        });
-        if disturbances.stalls.is_empty() {
-            disturbances.stalls.extend(evidence.stall);
-        }
-        let circumstances = Circumstances::new(trial, disturbances);
         let mut sorted = obligations.check_run(record, &circumstances, budget);
         sorted.add(observed.into_iter().map(|it| obligations.observed(it, record, &circumstances)));
         amend_gates(trial, record, obligations, &sorted, &circumstances.disturbances);

@@ -227,7 +227,7 @@ impl Obligations {
         (finding, standing)
     }
 
-    fn searches<'a>(
+    pub(super) fn searches<'a>(
         &'a self,
         excuses: Excuses<'a>,
         budget: &'a Budget<'a>,
@@ -241,7 +241,7 @@ impl Obligations {
         })
     }
 
-    const fn excuses<'a>(
+    pub(super) const fn excuses<'a>(
         &'a self,
         record: &'a Record,
         circumstances: &'a Circumstances,

@@ -43,17 +43,24 @@ pub(super) struct Search<'a> {
 impl Search<'_> {
     /// Judges what the checker has `found` in the whole record, and adds what that hides.
     pub(super) fn judge(&self, found: Vec<Finding>) -> Vec<Judged> {
+        self.judge_fully(found).0
+    }
+
+    /// As [`Search::judge`]. Also says whether the search of the whole record came to its end.
+    pub(super) fn judge_fully(&self, found: Vec<Finding>) -> (Vec<Judged>, bool) {
+        let mut is_complete = true;
         let mut all: Vec<Judged> = found.into_iter().map(|it| self.judged(it)).collect();
         if all.iter().any(|(_, standing)| standing.is_some()) {
             self.tell_lost_from_stale(&mut all);
             for end in self.excuse_beginnings().into_iter().map(Some).chain([None]) {
                 if all.iter().all(|(_, standing)| *standing != Some(Standing::Proven)) {
-                    self.search_before(end, &mut all);
+                    is_complete &= self.search_before(end, &mut all) || end.is_some();
                 }
             }
         }
         let history = &self.excuses.record.history;
-        all.into_iter().map(|(it, standing)| (in_whole_run(it, history), standing)).collect()
+        let all = all.into_iter().map(|(it, standing)| (in_whole_run(it, history), standing));
+        (all.collect(), is_complete)
     }
 
     /// A finding about the whole record, with its standing.
@@ -66,7 +73,7 @@ impl Search<'_> {
         (finding, standing)
     }
 
-    fn is_ours(&self) -> bool {
+    pub(super) fn is_ours(&self) -> bool {
         self.promise.is_some() || is_of_nodes(self.checker.name())
     }
 
@@ -99,18 +106,18 @@ impl Search<'_> {
     }
 
     /// Adds a violation before `end` that the claim forbids until then. `None` is the end of the
-    /// record.
-    fn search_before(&self, end: Option<Nanos>, all: &mut Vec<Judged>) {
+    /// record. Returns false if the search could not decide.
+    fn search_before(&self, end: Option<Nanos>, all: &mut Vec<Judged>) -> bool {
         let (record, name) = (self.excuses.record, self.checker.name());
         let until = end.map(|end| end.since(Nanos(1)));
         let wanted = self.provable(self.forbidden_at(until), end.is_some());
         if wanted.is_empty() || end.is_none() && names_all(name) {
-            return;
+            return true;
         }
         let prefix = end.map(|end| record.before(end));
         let part = prefix.as_ref().unwrap_or(record);
         if part.history.is_empty() && !is_of_nodes(name) {
-            return;
+            return true;
         }
         let standing = |found: &Finding| {
             let timed = Finding { at: found.at.or(until), ..found.clone() };
@@ -133,7 +140,9 @@ impl Search<'_> {
             finding
         };
         let has_violation = shown.iter().any(|it| it.verdict == Verdict::Invalid);
-        match search.behind(shown) {
+        let hidden = search.behind(shown);
+        let is_decided = matches!(hidden, Hidden::Nothing | Hidden::Violation(_));
+        match hidden {
             Hidden::Nothing => {}
             Hidden::Violation(found) => {
                 let standing = standing(&found);
@@ -152,6 +161,7 @@ impl Search<'_> {
             let standing = self.excuses.of_forbidden(self.promise, &invention, until);
             add(all, (dated(invention), Some(standing)));
         }
+        is_decided
     }
 
     /// Of the forbidden anomalies, those that the checker's answer proves. In a prefix, a later
@@ -197,6 +207,7 @@ impl Search<'_> {
         let of_levels = (0..claim.rungs.len()).filter_map(end_of).filter(excuses_more);
         let mut ends: Vec<Nanos> =
             of_levels.chain(circumstances.disturbances.beginnings()).collect();
+        ends.extend(circumstances.set_aside.iter().map(|it| it.since).filter(|it| it.0 > 0));
         ends.sort_unstable();
         ends.dedup();
         ends
@@ -208,6 +219,7 @@ impl Search<'_> {
         let (claim, faults, _) = as_of(claim, record, time);
         let allowance = Allowance::of(&claim, self.promise, &faults);
         let (name, mut anomalies) = (self.checker.name(), self.checker.anomalies());
+        anomalies.retain(|it| !self.excuses.circumstances.sets_aside(it, time));
         anomalies.retain(|it| match &allowance {
             Allowance::Listed(levels) => {
                 levels.allowing(|level| permits(level, is_planted, name, it)).is_none()

@@ -5,6 +5,7 @@ use tribunal_history::{
 };
 
 use super::allowance::{allowed_by, as_of};
+use super::behind::SetAside;
 use super::disturbances::Disturbances;
 use super::lasting::NOTHING_INVENTED;
 
@@ -16,6 +17,8 @@ pub struct Circumstances {
     pub(super) final_reads: Option<Nanos>,
     /// Whether the run ended before it had waited for late writes.
     pub(super) is_cut_short: bool,
+    /// Violations of the one checker behind which a search looks, as if the claim allowed them.
+    pub(super) set_aside: Vec<SetAside>,
 }
 
 impl Circumstances {
@@ -27,6 +30,7 @@ impl Circumstances {
         Circumstances {
             disturbances,
             is_cut_short,
+            set_aside: Vec::new(),
             final_reads: final_reads.map(|span| span.began),
         }
     }
@@ -81,6 +85,9 @@ impl Excuses<'_> {
         violation: &Finding,
         until: Option<Nanos>,
     ) -> Standing {
+        if self.circumstances.sets_aside(&violation.anomaly, violation.at) {
+            return Standing::Allowed(String::new());
+        }
         match allowed_by(self.claim, self.record, (promise, violation), self.is_planted, None) {
             Some(reason) => Standing::Allowed(reason),
             None => self.of_forbidden(promise, violation, until),

@@ -38,6 +38,28 @@ impl RunFolder {
         })
     }
 
+    /// Time at which a fatal line arrived, and the line after it.
+    #[doc(hidden)]
+    pub fn time_and_next_line(&self, found: &LogMatch) -> (Option<Nanos>, String) {
+        let (mut number, mut result) = (0, (None, String::new()));
+        each_timed_line(&self.path().join(&found.file), &mut |line, time| {
+            number += 1;
+            if number == found.line {
+                result.0 = time;
+            } else if number == found.line + 1 {
+                result.1 = cut(line);
+            }
+        });
+        result
+    }
+
+    /// Whether a log may have more fatal lines than [`log_matches`] returns.
+    #[doc(hidden)]
+    pub fn has_unread_fatal_lines(&self, texts: Option<&[String]>) -> bool {
+        let all = log_matches(self, texts);
+        all.chunk_by(|a, b| a.file == b.file).any(|of_log| of_log.len() >= MATCHES_MAX)
+    }
+
     /// As [`log_matches`], without the lines that a node logged while its disk reported errors,
     /// or at any time after its files were damaged.
     pub fn fatal_lines(&self, texts: Option<&[String]>, faults: &[FaultRecord]) -> Vec<LogMatch> {

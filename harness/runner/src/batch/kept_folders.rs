@@ -78,7 +78,10 @@ impl KeptFolders {
         if self.kept.len() <= self.limit {
             return None;
         }
-        let rank = |it: FullStatus| (!it.has_violation, it.status.rank());
+        let rank = |it: FullStatus| match it.known {
+            Some(apart) => (true, apart.rank()),
+            None => (!it.has_violation, it.status.rank()),
+        };
         let mut kinds = BTreeSet::new();
         let runs = self.kept.iter().enumerate();
         let (_, _, position) = runs

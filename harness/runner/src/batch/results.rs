@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 
 use tribunal_history::{RunLine, Status};
+use tribunal_reports::known::{listing_junit, status_apart};
 use tribunal_reports::store_pages::Subject;
-use tribunal_reports::{Batch, BatchRun, Gap, batch_junit_for_exit};
+use tribunal_reports::{Batch, BatchRun, Gap};
 
 use super::{RunningBatch, Unsaved};
 use crate::failure::Failure;
@@ -44,9 +45,10 @@ impl EndedBatch {
     pub fn worst(&self) -> Option<&RunLine> {
         let lines = self.batch.runs.iter().map(|run| &run.line);
         lines.filter(|line| line.exit != 0).min_by_key(|line| {
-            let status = Status::of_code(line.exit);
+            let apart = status_apart(line);
+            let status = apart.unwrap_or(Status::of_code(line.exit));
             // An interrupted run says less about the system than a failed one.
-            (!line.has_violation(), status == Status::Interrupted, status.rank())
+            (apart.is_some() || !line.has_violation(), status == Status::Interrupted, status.rank())
         })
     }
 }
@@ -66,8 +68,11 @@ impl RunningBatch<'_> {
         if self.unsaved == Some(Unsaved::Lines) {
             status = status.merge(Status::Harness);
         }
+        let lines =
+            self.batch.runs.iter().map(|run| &run.line).filter(|it| it.shrunk_from.is_none());
+        let listed = self.context.known.list(lines, &[&self.tested.system]);
         let junit =
-            batch_junit_for_exit(&self.batch, status, &|run| counts(run, &self.settings.fail_on));
+            listing_junit(&self.batch, status, &|run| counts(run, &self.settings.fail_on), &listed);
         let document = self.document(status);
         let json = serde_json::to_string_pretty(&document)
             .expect("invariant: what is stored is plain data");
@@ -98,6 +103,7 @@ impl RunningBatch<'_> {
         let (ran, is_interrupted) = (self.ran(), interrupt_counter.is_interrupted());
         self.batch.gap = self.gap(fatal.as_ref(), is_interrupted);
         self.add_notes();
+        self.context.known.note(&mut self.batch, &[&self.tested.system]);
         let mut statuses: Vec<Status> = self.status.into_iter().collect();
         statuses.extend(fatal.as_ref().map(|failure| failure.status));
         // An interrupt after the last run has no effect.
@@ -153,8 +159,10 @@ impl RunningBatch<'_> {
                 self.kept_folders.removed
             ));
         }
-        let is_accepted =
-            |run: &&BatchRun| FullStatus::of_line(&run.line).is_accepted(&self.settings.fail_on);
+        let is_accepted = |run: &&BatchRun| {
+            status_apart(&run.line) != Some(Status::Valid)
+                && FullStatus::of_line(&run.line).is_accepted(&self.settings.fail_on)
+        };
         let count = self.batch.runs.iter().filter(is_accepted).count();
         if count > 0 {
             let noun = if count == 1 { "run" } else { "runs" };

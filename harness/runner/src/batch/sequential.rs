@@ -49,7 +49,7 @@ impl RunningBatch<'_> {
         let done = attempt_with(prepared, Some(position), self.settings)?;
         let (status, in_batch) = (done.status(), done.status_in_batch());
         // Write the gates before the log line, from which another process may continue.
-        self.last_gates = counted_gates(&done.trial.gates, in_batch);
+        self.last_gates = counted_gates(&done.trial.gates, done.status_apart_in_batch());
         self.mark_evaluated(number);
         if self.is_continuable && status != Status::Interrupted {
             self.tallies.partitions.add(&partition_totals(&done.trial, &done.record));
@@ -59,7 +59,7 @@ impl RunningBatch<'_> {
             return Ok(Status::Valid);
         }
         self.store_run(number, self.line_and_step(number, &done));
-        let full_status = FullStatus::of_run(&done);
+        let full_status = FullStatus::in_batch(&done);
         // End the batch, because a problem of the machine would affect the next seed as well.
         if let Some(failure) = done.failure.filter(|it| it.status == Status::Environment) {
             return Err(failure);

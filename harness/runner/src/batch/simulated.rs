@@ -207,15 +207,19 @@ impl RunningBatch<'_> {
         }
         self.tallies.add(summary);
         let is_missed = summary.is_missed;
-        if summary.status == Status::Valid {
+        if summary.status == Status::Valid && !summary.is_known {
             self.tallies.pass(summary);
             self.merge_status(Status::Valid);
             return Ok(Status::Valid);
         }
+        let known =
+            |again: FullStatus| Some(again.known?.merge(FullStatus::of_summary(summary).known?));
         if let Some(line) = self.recorded.remove(&number) {
             let has_violation = summary.has_violation || line.has_violation();
+            let known = known(FullStatus::of_line(&line));
             let status = self.adopt_new(line).merge(summary.status);
-            let status = self.count_if_failed(FullStatus { status, has_violation, is_missed });
+            let status =
+                self.count_if_failed(FullStatus { status, has_violation, is_missed, known });
             self.merge_status(status);
             return Ok(status);
         }
@@ -231,11 +235,12 @@ impl RunningBatch<'_> {
         // Merge the statuses of both simulations, because the checkers may have had less time in
         // either. Only the second includes write errors.
         let has_violation = summary.has_violation || FullStatus::of_run(&done).has_violation;
+        let known = known(FullStatus::in_batch(&done));
         let status = match done.status() {
             Status::Interrupted => Status::Interrupted,
             status => status.merge(summary.status),
         };
-        let status = self.count_if_failed(FullStatus { status, has_violation, is_missed });
+        let status = self.count_if_failed(FullStatus { status, has_violation, is_missed, known });
         self.merge_status(status);
         Ok(status)
     }

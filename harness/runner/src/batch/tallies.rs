@@ -203,6 +203,8 @@ mod tests {
             seed: Seed(seed),
             status: Status::Valid,
             is_missed: false,
+            is_known: false,
+            sightings: Vec::new(),
             has_violation: false,
             workload: "register".into(),
             effective_faults: 2,

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine, Status};
-use tribunal_reports::{Batch, Gap, Part, batch_junit_for_exit};
+use tribunal_reports::known::{listing_junit, status_apart};
+use tribunal_reports::{Batch, Gap, Part};
 
 use super::combination::Combination;
 use super::record::{StoredResult, write};
@@ -108,13 +109,18 @@ impl Outcome<'_> {
         context: &Context,
         status: Status,
     ) -> Result<EndedCampaign, Failure> {
-        let batch = self.batch(context)?;
+        let mut batch = self.batch(context)?;
+        let made = self.rows.iter().filter(|(_, _, result)| result.is_some());
+        let tested: Vec<_> = made.filter_map(|(combination, ..)| combination.tested()).collect();
+        let systems: Vec<_> = tested.iter().map(|it| it.subject.system.as_str()).collect();
+        let listed = context.known.note(&mut batch, &systems);
         let unwritable = |error: std::io::Error| {
             let message = format!("cannot write into {}: {error}", self.output.display());
             Failure::new(Status::Environment, message, "free disk space, or choose another folder")
         };
         let accepted = self.accepted();
-        let junit = batch_junit_for_exit(&batch, status, &|run| !accepted.contains(&identity(run)));
+        let junit =
+            listing_junit(&batch, status, &|run| !accepted.contains(&identity(run)), &listed);
         batch_folder::write(&self.output, &batch, &junit).map_err(unwritable)?;
         let page = self.output.join("index.html");
         let row = |(combination, campaign_folder, result): &'_ (
@@ -184,7 +190,7 @@ impl Outcome<'_> {
             results.find(|(_, result)| status != Status::Valid && result.exit == status.code());
         let Some((_, result)) = worst else { return (None, None) };
         let is_cause = |run: &&RunLine| {
-            run.exit == status.code()
+            status_apart(run).map_or(run.exit, Status::code) == status.code()
                 || status == Status::Threshold && !run.missed_thresholds.is_empty()
         };
         (result.runs.iter().find(is_cause).map(|run| run.repeat.clone()), result.next.clone())

@@ -8,7 +8,7 @@ use tribunal_history::reading::{ReadOptions, Written};
 use tribunal_history::{
     FaultProfile, Finding, GateKind, History, Nanos, Plan, Record, Status, Trial, Value, Verdict,
 };
-use tribunal_workloads::{Workload, user_workload};
+use tribunal_workloads::Workload;
 
 use super::dialect::Dialect;
 use super::guess::{Guess, worst};
@@ -226,14 +226,7 @@ impl Judge<'_> {
         if self.model.is_some() || self.flags.is_about_transactions() {
             return Ok(None);
         }
-        let own = plan.mix.as_ref().map(|mix| {
-            let described = match mix.functions.is_empty() {
-                true => workload::of_generator(&plan.workload, mix),
-                false => user_workload(&plan.workload, mix).copied(),
-            };
-            described.unwrap_or(workload::of_object(mix.object))
-        });
-        let workload = own.or_else(|| tribunal_workloads::find(&plan.workload).copied());
+        let workload = workload::of_stored(plan);
         if workload.is_some() && !self.flags.is_empty() {
             let message = "--initial and --option need a model";
             return Err(Failure::new(Status::Usage, message, "choose it with --model"));

@@ -11,6 +11,8 @@ fn run(status: Status, workload: &str, passed: &[GateKind], failed: &[GateKind])
         seed: Seed(1),
         status,
         is_missed: false,
+        is_known: false,
+        sightings: Vec::new(),
         has_violation: false,
         workload: workload.into(),
         effective_faults: passed.iter().filter(|it| matches!(it, GateKind::Installed(_))).count(),

@@ -49,6 +49,7 @@ impl RunningHunt<'_> {
             return Ok(());
         }
         self.add_to_totals(&summary);
+        let is_first = self.list_findings(&summary);
         self.counts.missed_data = self.counts.missed_data.take().or(inspection.missed_data);
         let new = inspection.reach.map_or(0, |reach| self.search.learn(candidate, reach));
         // With a point only for each round, a short hunt would seem to rise steadily.
@@ -56,7 +57,7 @@ impl RunningHunt<'_> {
         self.night.advance(self.report.runs.made, before + new as u64);
         if let Source::Live(done) = &source {
             let mut line = self.line(done);
-            if summary.status == Status::Valid {
+            if summary.status == Status::Valid && !summary.is_known {
                 (line.verdict, line.exit) = (tribunal_history::Verdict::Valid, 0);
             }
             let (number, words) = (self.report.runs.made, run_words(&line));
@@ -68,6 +69,7 @@ impl RunningHunt<'_> {
             _ if summary.has_violation => {
                 self.count_unconfirmed(source, &summary, &inspection.kinds, &doubt)?;
             }
+            Status::Valid if summary.is_known => self.count_known(source, &summary, is_first)?,
             Status::Valid => {
                 self.report.runs.valid += 1;
                 self.hold_or_discard(source, summary);

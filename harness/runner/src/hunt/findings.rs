@@ -115,6 +115,7 @@ impl RunningHunt<'_> {
                 self.unshrunk.push((position, kinds[new].clone(), line.run_id.clone()));
             }
             (finding.needs, finding.example) = (needs(&done), Some(line));
+            finding.signatures = done.signatures(self.context);
             finding.faults = done.trial.plan.schedule.faults.len();
             // The test is written now, in case the hunt is killed before it shrinks the run.
             finding.command = write_regression(self.context, &done, rate, &path)?;
@@ -144,6 +145,7 @@ impl RunningHunt<'_> {
                 finding.command = write_regression(context, &shrunk.run, rate, path)?;
                 (finding.failed, finding.tried) = fresh;
                 finding.rate = Some(rate);
+                finding.signatures = shrunk.run.signatures(context);
                 (finding.faults, finding.shrunk_faults) = (shrunk.faults.0, Some(shrunk.faults.1));
                 (finding.needs, finding.example) = (shrunk.needs, Some(shrunk.line));
                 Ok(())

@@ -150,7 +150,7 @@ fn adjust_paths(part: &mut HuntReport, store: &Path, first: &StateFolder) {
         first.move_here(finding);
     }
     let examples = part.findings.iter_mut().filter_map(|finding| finding.example.as_mut());
-    for line in examples.chain(&mut part.other_runs) {
+    for line in examples.chain(&mut part.other_runs).chain(&mut part.known_runs) {
         let report = line.report.take().filter(|path| is_within(Path::new(path)));
         line.report = report.map(|path| store.join(path).display().to_string());
     }

@@ -4,10 +4,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::PassedLine;
-use tribunal_history::{Check, Status};
+use tribunal_history::{Check, RunLine, Status};
 use tribunal_reports::hunt::HuntReport;
+use tribunal_reports::known::{listing_junit, status_apart};
 use tribunal_reports::store_pages::Subject;
-use tribunal_reports::{Batch, Passed, batch_junit_for_exit};
+use tribunal_reports::{Batch, Passed};
 
 use super::planned::PlannedHunt;
 use super::search::Memory;
@@ -74,9 +75,10 @@ pub(super) fn add_memory(report: &mut HuntReport, memory: &Memory) {
 pub(super) fn write(folder: &Path, report: &HuntReport, store: &str) -> io::Result<()> {
     let exit = Status::of_code(report.exit);
     // `--fail-on` has accepted every result that is more severe than the exit.
-    let junit = batch_junit_for_exit(&report.as_batch(), exit, &|line| {
-        exit.merge(Status::of_code(line.exit)) == exit
-    });
+    let counts = |line: &RunLine| {
+        exit.merge(status_apart(line).unwrap_or(Status::of_code(line.exit))) == exit
+    };
+    let junit = listing_junit(&report.as_batch(), exit, &counts, &report.listed);
     replace(folder, "hunt.json", &serde_json::to_vec_pretty(report)?)?;
     replace(folder, PAGE, report.html(store).as_bytes())?;
     replace(folder, "junit.xml", junit.as_bytes())?;
@@ -154,7 +156,9 @@ impl RunningHunt<'_> {
         let results = self.statuses.iter().copied().chain(lacks.then_some(Status::Unknown));
         let errors = self.failures.iter().map(|failure| failure.status);
         let least = errors.fold(missing.as_ref().map_or(Status::Valid, |it| it.1), Status::merge);
-        report.status = results.clone().fold(least, Status::merge).code();
+        self.context.known.complete(&mut report.listed, &[self.planned.system]);
+        let known = (report.runs.known > 0).then_some(Status::Invalid);
+        report.status = results.clone().chain(known).fold(least, Status::merge).code();
         let counted = results.map(|status| {
             let has_violation = status == Status::Unknown && report.has_unconfirmed();
             FullStatus { has_violation, ..FullStatus::of(status) }

@@ -2,6 +2,7 @@
 
 use tribunal_history::Status;
 use tribunal_reports::hunt::{FindingState, HuntFinding, Streak};
+use tribunal_reports::known::{ListedFinding, Sighting};
 
 use super::RunningHunt;
 use super::state::now;
@@ -21,6 +22,9 @@ impl RunningHunt<'_> {
             if self.report.findings.iter().any(is_repeated) || !path.exists() {
                 continue;
             }
+            if self.has_become_known(&finding) {
+                continue;
+            }
             self.clock.show(format!("trying again: {}", finding.kind), 0.0);
             let status = self.retest(timed, &mut finding);
             finding.seconds = self.clock.seconds();
@@ -32,7 +36,7 @@ impl RunningHunt<'_> {
     }
 
     /// Gives a finding its result in this hunt, and returns the status that follows from it.
-    fn retest(&self, timed: &Context, finding: &mut HuntFinding) -> Status {
+    fn retest(&mut self, timed: &Context, finding: &mut HuntFinding) -> Status {
         let first_rate = pooled_rate(finding.run, (finding.failed, finding.tried));
         let (failed, tried) = *finding.rate.get_or_insert(first_rate);
         finding.streak.needed = repetitions((failed, tried));
@@ -45,15 +49,23 @@ impl RunningHunt<'_> {
             }
         };
         let has_violation = retested.full_status().has_violation;
-        let Retested { status, streak, sentence, failed: example, .. } = retested;
+        let Retested { status, streak, sentence, failed: example, known, .. } = retested;
         (finding.streak, finding.remark) = (streak, sentence);
         finding.example = example.map(|(_, line)| line);
+        // Its test may have shown the finding itself, which is then not gone.
+        let may_be_known = !known.is_empty();
+        let seen = finding.example.iter().flat_map(Sighting::of_line);
+        let seen = seen.map(|it| ListedFinding::of(it, &self.night.started));
+        seen.chain(known).for_each(|it| it.add_to(&mut self.report.listed));
         if has_violation {
             let runs = streak.passed.saturating_add(1);
             finding.rate = Some((failed.saturating_add(1), tried.saturating_add(runs)));
             (finding.streak, finding.last_failed) = (Streak::default(), now());
         }
         match status {
+            Status::Valid if may_be_known => {
+                (finding.state, finding.streak) = (FindingState::Known, Streak::default())
+            }
             Status::Valid => finding.state = FindingState::Gone,
             Status::Invalid => finding.state = FindingState::Again,
             _ if has_violation => finding.state = FindingState::Unconfirmed,

@@ -148,7 +148,7 @@ fn perform_one(
         let status = if summary.status == Status::Invalid {
             Status::Invalid
         } else {
-            done.status_in_batch()
+            done.status_apart_in_batch()
         };
         (SimSummary { status, ..summary }, Source::Live(Box::new(done)))
     };

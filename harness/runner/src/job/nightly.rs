@@ -70,7 +70,7 @@ impl Nightly<'_> {
     }
 
     /// Arguments of `job shard` that are equal for all nights and shards.
-    fn words(&self, name: &str, file: &Path) -> Vec<String> {
+    fn words(&self, name: &str, file: &Path, known: Option<String>) -> Vec<String> {
         let mut words = vec![
             format!("--name={name}"),
             format!("--file={}", file.display()),
@@ -78,6 +78,7 @@ impl Nightly<'_> {
             format!("--keep-nights={}", self.keep_nights),
         ];
         words.extend(self.campaign.of_project.iter().map(|it| format!("--threshold={it}")));
+        words.extend(known);
         words
     }
 }
@@ -99,7 +100,7 @@ pub fn slurm_script(context: &Context, nightly: &Nightly<'_>) -> Result<String, 
         let message = format!("Slurm would take the path {} for a pattern", store.display());
         return Err(usage(message, "give a --store without % and \\"));
     }
-    let words = nightly.words(outline.name(), nightly.file);
+    let words = nightly.words(outline.name(), nightly.file, context.known.naming_flag());
     let values = [
         ("name", outline.name().to_owned()),
         ("program", word(&real(context.program.as_deref().unwrap_or("tribunal".as_ref()))?)?),
@@ -158,7 +159,10 @@ pub fn cron_job(
         ("image", yaml(job.image)),
         ("claim", yaml(job.claim)),
         ("secrets", secrets(job.secrets)),
-        ("arguments", arguments(&nightly.words(outline.name(), &file))),
+        (
+            "arguments",
+            arguments(&nightly.words(outline.name(), &file, context.known.carrying_flag())),
+        ),
         ("files", BASE64_STANDARD.encode(files)),
     ];
     Ok(nightly.fill(include_str!("cron_job.yaml"), &values))

@@ -67,6 +67,7 @@ pub fn run_job(
     fs::create_dir_all(&context.store).map_err(|error| failed(&context.store, &error))?;
     let store = real(&context.store)?.display().to_string();
     let first = ["run".into(), "--no-project".into(), format!("--store={store}")];
+    let known = context.known.carrying_flag();
     // A project file may have keys for other runs, which would be refused as flags.
     settings.open = false;
     if settings.batch.runs.is_none() {
@@ -81,7 +82,10 @@ pub fn run_job(
         ("account", yaml(job.account)),
         ("image", yaml(image)),
         ("secrets", secrets(job.secrets)),
-        ("arguments", arguments(&[&first, job.flags, &settings.into_flags()].concat())),
+        (
+            "arguments",
+            arguments(&[&first, job.flags, known.as_slice(), &settings.into_flags()].concat()),
+        ),
         ("mounts", mounts(&store, folders)),
     ];
     // Made first, so that no run is lost to a store that cannot be written.

@@ -3,14 +3,17 @@
 use tribunal_history::{
     Check, EventKind, GateKind, Record, RunLine, RunState, Status, Trial, Verdict,
 };
+use tribunal_reports::known::ListedFinding;
 
 use super::seed_of_run;
 use crate::clusters::abilities;
+use crate::environment::wall_clock;
 use crate::evidence::{Evidence, Policy};
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
 use crate::plan::PreparedTest;
+use crate::run::known::apart_from_known;
 use crate::run::sim_summary::summarize;
 use crate::run::{FinishedRun, attempt_with, repeat_simulation, run_log};
 use crate::settings::Settings;
@@ -25,10 +28,14 @@ pub(super) struct Runs {
     pub(super) evidence: Evidence,
     /// Reason why the last inconclusive run has no verdict.
     doubt: String,
+    /// Known findings of the runs.
+    pub(super) known: Vec<ListedFinding>,
 }
 
 /// Whether a run with this status ends its test.
 fn ends_test(status: Status, trial: &Trial) -> bool {
+    let apart = apart_from_known(trial);
+    let trial = apart.as_ref().unwrap_or(trial);
     !matches!(status, Status::Valid | Status::Unknown | Status::Interrupted)
         || trial.forbidden_violations().next().is_some()
 }
@@ -56,7 +63,12 @@ impl Runs {
             if counter.is_interrupted() {
                 return Ok(None);
             }
-            if !ends_test(Status::of_trial(&simulated.trial), &simulated.trial) {
+            if !ends_test(
+                Status::of_trial(
+                    apart_from_known(&simulated.trial).as_ref().unwrap_or(&simulated.trial),
+                ),
+                &simulated.trial,
+            ) {
                 self.add(simulated.trial, &simulated.record);
                 return Ok(None);
             }
@@ -64,7 +76,7 @@ impl Runs {
         let number = self.made.wrapping_add(1);
         let of = self.needed.max(number);
         let done = attempt_with(prepared, Some(BatchPosition { number, of, failed: 0 }), settings)?;
-        if ends_test(done.status(), &done.trial) {
+        if ends_test(done.status_apart(), &done.trial) {
             self.made = number;
             let line = run_log::append_run(&context, settings, &done);
             return Ok(Some((done, line)));
@@ -72,7 +84,8 @@ impl Runs {
         discard(&context, &done.trial.run_id);
         // The next hunt repeats a run that was cut short.
         if !counter.is_interrupted() {
-            context.say(format!("[{number:>3}/{of}]  no violation"));
+            let new = if done.known_status(false).is_some() { " new" } else { "" };
+            context.say(format!("[{number:>3}/{of}]  no{new} violation"));
             self.add(done.trial, &done.record);
         }
         Ok(None)
@@ -97,6 +110,10 @@ impl Runs {
             self.doubt = doubt;
         }
         self.evidence.add(&summary);
+        summary
+            .sightings
+            .into_iter()
+            .for_each(|it| ListedFinding::of(it, &wall_clock()).add_to(&mut self.known));
     }
 
     /// Reason why the runs do not satisfy the policy yet.

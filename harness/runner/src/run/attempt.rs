@@ -207,7 +207,7 @@ fn perform_simulated(
         record.messages = sim::messages(folder, prepared, (&trial, &record), interrupts);
         crate::run::causes::note_applied_twice(&mut trial, &record, prepared);
         // A batch with many failures would spend most of its time on these experiments.
-        if is_first_failure {
+        if is_first_failure && super::known::apart_from_known(&trial).is_none() {
             trial.removals = crate::run::causes::removals(prepared, &trial, &record, interrupts);
         }
     }

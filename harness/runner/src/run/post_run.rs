@@ -18,6 +18,7 @@ use tribunal_reports::{Grades, junit, render_graded_html, summary_markdown};
 
 use super::FinishedRun;
 use super::grades::graded;
+use super::known::Comparer;
 use super::message_diagram::routed_messages;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -107,12 +108,34 @@ pub(super) fn judged(
     evidence.is_cut_short = !has_load || run_output.cut_short || is_broken;
     let obligations = prepared.obligations(effective);
     let states = if prepared.is_checked_briefly { BRIEF_STATES } else { Budget::DEFAULT.states };
+    let circumstances = evidence.circumstances(&trial);
+    let was_stopped = prepared.stop_on_violation && evidence.alarm.is_some();
     judge_in_time(&mut trial, &record, &obligations, evidence, states, interrupts);
+    let Context { known, store, .. } = &prepared.context;
+    if known.path.is_some() {
+        let has_logs = !prepared.cluster.abilities().repeats_exactly;
+        let folder = has_logs.then(|| RunFolder::find(store, &trial.run_id).ok()).flatten();
+        let stop = time_limit(&record, interrupts);
+        let comparer = Comparer {
+            record: &record,
+            folder: folder.as_ref(),
+            checks: Some((&obligations, &circumstances)),
+            budget: &Budget { bytes: super::memory::check_bytes(), stop: &stop, ..Budget::DEFAULT },
+        };
+        comparer.apply(&mut trial, known, was_stopped);
+    }
     (trial, record)
 }
 
-/// Judges the run within the time limit of the checkers. Another interrupt, after those that ended
-/// the run, stops them too.
+/// Test for the end of the checkers' time, which begins now. Another interrupt, after those that
+/// ended the run, stops them too.
+fn time_limit(record: &Record, interrupts: &AtomicU32) -> impl Fn() -> bool + Sync {
+    let (began, interrupts_before) = (Instant::now(), interrupts.load(Ordering::Relaxed));
+    let limit = CHECK_LIMIT + CHECK_TIME_PER_EVENT * record.history.len() as u32;
+    move || began.elapsed() > limit || interrupts.load(Ordering::Relaxed) > interrupts_before
+}
+
+/// Judges the run within the time limit of the checkers.
 fn judge_in_time(
     trial: &mut Trial,
     record: &Record,
@@ -122,9 +145,7 @@ fn judge_in_time(
     interrupts: &AtomicU32,
 ) {
     let began = Instant::now();
-    let interrupts_before = interrupts.load(Ordering::Relaxed);
-    let limit = CHECK_LIMIT + CHECK_TIME_PER_EVENT * record.history.len() as u32;
-    let stop = || began.elapsed() > limit || interrupts.load(Ordering::Relaxed) > interrupts_before;
+    let stop = time_limit(record, interrupts);
     let is_checked = !evidence.is_cut_short;
     judge_run(
         trial,

@@ -10,7 +10,9 @@ use tribunal_engine::{RECOVERY, RunFolder, give_verdict, set_expected_apart};
 use tribunal_history::{
     Check, Finding, GateKind, Nanos, Phase, Record, RunState, Status, Trial, Verdict,
 };
+use tribunal_reports::known::Sighting;
 
+use super::known::{Comparer, apart_from_known};
 use super::recovery::{Patience, is_obstacle};
 use super::{FinishedRun, attempt_once};
 use crate::context::Context;
@@ -46,7 +48,7 @@ impl Question {
             None
         } else if !has_load(trial) {
             crash_of(&done.record).map(|_| Question::Start)
-        } else if done.status() != Status::Unknown {
+        } else if done.status_apart() != Status::Unknown {
             None
         } else if failed.contains(&GateKind::NoStall) {
             Some(Question::Stall)
@@ -74,7 +76,7 @@ impl Question {
     /// Whether this repetition makes further ones needless.
     fn is_answered_by(self, first: &FinishedRun, again: &FinishedRun) -> bool {
         match self {
-            Question::Stall => again.status() == Status::Invalid,
+            Question::Stall => again.status_apart() == Status::Invalid,
             Question::Start => has_load(&again.trial),
             // After a quick recovery, time was not what the first run lacked.
             Question::Recovery => {
@@ -83,7 +85,8 @@ impl Question {
                     Some(_) => time_without_service(again),
                     None => recovery_time(&again.trial),
                 };
-                again.status() == Status::Invalid
+                again.status_apart() == Status::Invalid
+                    || again.trial.forbidden_violations().any(|it| it.checker == RECOVERY)
                     || took.times(2) >= again.trial.plan.recovery_limit
                         && Question::of(again) != Some(Question::Stall)
             }
@@ -96,10 +99,13 @@ impl Question {
 /// # Errors
 /// As [`attempt_once`].
 pub(crate) fn attempt_with(
-    prepared: PreparedTest,
+    mut prepared: PreparedTest,
     position: Option<BatchPosition>,
     settings: &Settings,
 ) -> Result<FinishedRun, Failure> {
+    // The first violation may be a known one, after which the run must go on.
+    prepared.stop_on_violation &=
+        prepared.cluster.abilities().repeats_exactly || !has_entries(&prepared);
     repeating(prepared, position, settings, &[Question::Stall, Question::Recovery, Question::Start])
 }
 
@@ -145,7 +151,13 @@ fn repeating(
             "repeating the run ({} of at most {REPETITIONS_MAX}): {reason}",
             runs.len()
         ));
-        match attempt_once(prepared.clone(), position, settings, patience) {
+        // After a known crash the repetition counts, so its own questions need answers.
+        let again = if question == Question::Start && has_entries(&prepared) {
+            repeating(prepared.clone(), position, settings, &[Question::Stall, Question::Recovery])
+        } else {
+            attempt_once(prepared.clone(), position, settings, patience)
+        };
+        match again {
             Ok(again) => {
                 is_answered = question.is_answered_by(&runs[0], &again);
                 runs.push(again);
@@ -157,15 +169,25 @@ fn repeating(
         }
     }
     if question == Question::Start && is_answered {
-        blame_for_start(&mut runs[0]);
+        // A second crash may be another one than the known first.
+        let blamed = if has_entries(&prepared) { runs.len() - 1 } else { 1 };
+        for crashed in &mut runs[..blamed] {
+            blame_for_start(crashed);
+            compare_late(context, crashed);
+        }
     }
     if question == Question::Recovery
         && !is_answered
-        && runs.iter().any(|it| it.status_in_batch() == Status::Valid)
+        && runs.iter().any(|it| it.status_apart_in_batch() == Status::Valid)
     {
         doubt_recovery(&mut runs[0]);
+        compare_late(context, &mut runs[0]);
     }
     Ok(conclude(context, settings, runs, is_answered, &reason))
+}
+
+fn has_entries(prepared: &PreparedTest) -> bool {
+    prepared.context.known.of_system(&prepared.plan.system).next().is_some()
 }
 
 /// A simulation would end the same way, and servers that Tribunal does not start keep the data of
@@ -188,15 +210,18 @@ fn conclude(
 ) -> FinishedRun {
     let count = runs.len();
     let first = |is_meant: &dyn Fn(&FinishedRun) -> bool| runs.iter().position(is_meant);
-    let chosen = first(&|it| it.status() == Status::Invalid)
+    let chosen = first(&|it| it.status_apart() == Status::Invalid)
         .or_else(|| first(&has_violation))
         .or_else(|| first(&|it| it.status() == Status::Interrupted))
         .unwrap_or(if is_answered { count - 1 } else { 0 });
     let verdicts: Vec<String> = runs.iter().map(|it| it.trial.verdict.to_string()).collect();
     let mut done = runs.remove(chosen);
     for other in runs {
+        if apart_from_known(&other.trial).is_some() {
+            note_known(context, &mut done.trial, &other);
+        }
         // The ledger of a broken run may name things that are left to remove.
-        if has_violation(&other)
+        if other.trial.forbidden_violations().next().is_some()
             || other.status() == Status::Harness && crash_of(&other.record).is_none()
         {
             run_log::append_run(context, settings, &other);
@@ -234,6 +259,32 @@ fn blame_for_start(crashed: &mut FinishedRun) {
     }
 }
 
+/// Compares a violation that only repetitions have shown with the known findings. Beside an earlier
+/// one it stays new.
+fn compare_late(context: &Context, done: &mut FinishedRun) {
+    let FinishedRun { trial, record, .. } = done;
+    if Sighting::of_trial(trial).next().is_some() {
+        return;
+    }
+    let folder = RunFolder::find(&context.store, &trial.run_id).ok();
+    let comparer =
+        Comparer { record, folder: folder.as_ref(), checks: None, budget: &Budget::DEFAULT };
+    comparer.apply(trial, &context.known, false);
+}
+
+/// Lets the run that counts name the known findings of another attempt, whose files it updates.
+fn note_known(context: &Context, counted: &mut Trial, other: &FinishedRun) {
+    for row in Sighting::of_trial(&other.trial).map(Sighting::into_row) {
+        if !counted.health.contains(&row) {
+            counted.health.push(row);
+        }
+    }
+    let folder = RunFolder::find(&context.store, &other.trial.run_id);
+    if let Err(error) = folder.and_then(|folder| other.write_again(&folder)) {
+        context.say(format!("warning: {error}"));
+    }
+}
+
 /// Makes a missing recovery an unconfirmed violation, because the system can recover quickly.
 fn doubt_recovery(stuck: &mut FinishedRun) {
     let FinishedRun { trial, record, unrecovered, .. } = stuck;
@@ -261,8 +312,9 @@ fn has_load(trial: &Trial) -> bool {
     trial.phases.iter().any(|span| span.phase == Phase::Load)
 }
 
+/// Whether the run has a violation that is not known.
 fn has_violation(done: &FinishedRun) -> bool {
-    done.trial.forbidden_violations().next().is_some()
+    done.trial.forbidden_violations().next().is_some() && apart_from_known(&done.trial).is_none()
 }
 
 /// Time from the end of the load to the end of the final reads.

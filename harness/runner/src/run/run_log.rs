@@ -2,6 +2,7 @@
 
 use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoreError};
 use tribunal_history::{RunLine, Setting, Status, Trial};
+use tribunal_reports::known::{Sighting, set_status_apart};
 use tribunal_reports::{Ending, clean, run_line};
 
 use crate::context::Context;
@@ -30,6 +31,10 @@ pub(crate) fn line(
         version: env!("CARGO_PKG_VERSION").to_owned(),
     };
     let mut line = run_line(&done.trial, &done.record, ending);
+    line.points.extend(Sighting::of_trial(&done.trial).map(Sighting::into_point));
+    if let Some(status) = done.known_status(batch.is_some()) {
+        set_status_apart(&mut line, status);
+    }
     if let Some(reason) = done.unsaved.as_ref().filter(|_| line.exit == Status::Harness.code()) {
         line.sentence = clean(&format!("{}; but {reason}", line.sentence), 300);
     }
@@ -43,6 +48,8 @@ pub(crate) fn line(
 pub(crate) fn append_run(context: &Context, settings: &Settings, done: &FinishedRun) -> RunLine {
     let line = line(context, settings, done, None, true);
     append(context, &line);
+    // Listing a finding records its night.
+    context.known.list([&line], &[]);
     line
 }
 

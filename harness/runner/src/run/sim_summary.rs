@@ -10,8 +10,10 @@ use tribunal_history::{
     Check, CoverageMark, EventKind, FaultRecord, Finding, Nanos, PartitionTotals, Phase, PhaseSpan,
     Record, RunState, Seed, Status, Trial, Verdict,
 };
+use tribunal_reports::known::{Sighting, is_known};
 use tribunal_reports::partition_totals;
 
+use super::known::apart_from_known;
 use super::{FinishedRun, post_run, trial};
 use crate::plan::{PreparedTest, run_options};
 use crate::run::sim;
@@ -29,6 +31,10 @@ pub(crate) struct SimSummary {
     pub is_missed: bool,
     /// Whether the run has a violation that the claim does not allow, whatever its status.
     pub has_violation: bool,
+    /// Whether the run has violations, and all are known. The fields above then ignore them.
+    pub is_known: bool,
+    /// Its new and known findings.
+    pub sightings: Vec<Sighting>,
     /// Name of the workload.
     pub workload: String,
     /// Number of faults that had an effect.
@@ -96,6 +102,8 @@ pub(crate) fn inspected_summary(
         status: if prepared.context.own.is_empty() { Status::Bug } else { Status::Harness },
         is_missed: false,
         has_violation: false,
+        is_known: false,
+        sightings: Vec::new(),
         workload: String::new(),
         effective_faults: 0,
         is_cut: false,
@@ -122,8 +130,14 @@ pub(crate) fn summarize(mut trial: Trial, record: &Record) -> SimSummary {
     let converged = agreed.and_then(|it| Some(it.at?.since(load?.ended?)));
     let shared_gates: Vec<_> = trial.gates.iter().filter(|gate| gate.shared).cloned().collect();
     let verdict = Some(trial.verdict);
+    let expected = expected_failure_kinds(&trial).into_iter().collect();
+    let apart = apart_from_known(&trial);
+    let is_known = apart.is_some();
+    trial = apart.unwrap_or(trial);
     leave_gates_to_batch(&mut trial);
     SimSummary {
+        is_known,
+        sightings: Sighting::of_trial(&trial).collect(),
         converged,
         partitions: PartitionTotals::default(),
         seed: trial.plan.seed,
@@ -134,7 +148,7 @@ pub(crate) fn summarize(mut trial: Trial, record: &Record) -> SimSummary {
         effective_faults: record.faults.iter().filter(|fault| fault.is_effective()).count(),
         is_cut: trial.state == RunState::Interrupted,
         verdict,
-        expected: expected_failure_kinds(&trial).into_iter().collect(),
+        expected,
         operations: events.iter().filter(|event| is_end(event.kind)).count() as u64,
         faults: record.faults.iter().filter(|fault| FaultRecord::is_installed(fault)).count()
             as u64,
@@ -275,11 +289,12 @@ pub(crate) fn examine(prepared: &PreparedTest, interrupts: &AtomicU32) -> Examin
 }
 
 /// Kinds of failure in the order of [`Examined::failing`], each with its first time since the start
-/// of the load.
+/// of the load. Leaves out known findings, so that no hunt and no shrinking slips to one.
 pub(crate) fn timed_failures(trial: &Trial) -> Vec<(FailureKind, Option<Nanos>)> {
     let load = trial.phases.iter().find(|span| span.phase == Phase::Load).map(|span| span.began);
     let kinds = failure_kinds(trial).into_iter().chain(expected_failure_kinds(trial));
-    let mut bad: Vec<_> = trial.violations().map(|it| it.at).zip(kinds).collect();
+    let new = trial.violations().zip(kinds).filter(|(it, _)| !is_known(it));
+    let mut bad: Vec<_> = new.map(|(it, kind)| (it.at, kind)).collect();
     bad.sort_by_cached_key(|(at, kind)| (kind.is_expected, at.unwrap_or(Nanos::MAX)));
     let mut failures = Vec::new();
     for (at, kind) in bad {
@@ -326,6 +341,8 @@ mod tests {
             status: Status::Invalid,
             is_missed: false,
             has_violation: false,
+            is_known: false,
+            sightings: Vec::new(),
             workload: String::new(),
             effective_faults: 0,
             verdict,

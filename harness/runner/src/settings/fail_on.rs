@@ -1,6 +1,7 @@
 //! `--fail-on`: the results that count as failures.
 
 use tribunal_history::{RunLine, Status};
+use tribunal_reports::known::status_apart;
 
 use crate::failure::Failure;
 use crate::suggest;
@@ -56,12 +57,14 @@ pub struct FullStatus {
     pub is_missed: bool,
     /// Whether there is a violation that the claim does not allow, confirmed or not.
     pub has_violation: bool,
+    /// Status apart from the violations, if all are known. It then counts instead of `status`.
+    pub known: Option<Status>,
 }
 
 impl FullStatus {
     /// Result that hides nothing.
     pub const fn of(status: Status) -> FullStatus {
-        FullStatus { status, is_missed: false, has_violation: false }
+        FullStatus { status, is_missed: false, has_violation: false, known: None }
     }
 
     /// Result of the run with this log line.
@@ -70,12 +73,16 @@ impl FullStatus {
             status: Status::of_code(line.exit),
             is_missed: !line.missed_thresholds.is_empty(),
             has_violation: line.has_violation(),
+            known: status_apart(line),
         }
     }
 
     /// Whether `--fail-on` accepts a status that would fail otherwise. A list that names `invalid`
-    /// accepts no run with a violation.
+    /// accepts no run with a new violation. Every list accepts known ones.
     pub(crate) fn is_accepted(self, fail_on: &[FailOn]) -> bool {
+        if let Some(apart) = self.known {
+            return apart == Status::Valid || FullStatus::of(apart).is_accepted(fail_on);
+        }
         let named = |kind| fail_on.is_empty() || fail_on.contains(&kind);
         let kind = match self.status {
             Status::Invalid => FailOn::Invalid,
@@ -88,7 +95,11 @@ impl FullStatus {
 
     /// Status after applying `--fail-on`. A missed threshold always counts.
     pub fn counted(self, fail_on: &[FailOn]) -> Status {
-        let status = if self.is_accepted(fail_on) { Status::Valid } else { self.status };
+        let status = if self.is_accepted(fail_on) {
+            Status::Valid
+        } else {
+            self.known.unwrap_or(self.status)
+        };
         if self.is_missed { status.merge(Status::Threshold) } else { status }
     }
 }

@@ -73,6 +73,8 @@ pub fn write_index(
         let message = format!("no run is recorded in {}", describe(stores));
         return Err(Failure::new(Status::NothingRan, message, "see `tribunal run --runs`"));
     };
+    let systems: Vec<&str> = catalog.runs.iter().map(|run| run.line.system.as_str()).collect();
+    context.known.note(&mut batch, &systems);
     batch_folder::write(folder, &batch, &batch_junit(&batch)).map_err(unwritable)?;
     write_pages(folder, &catalog).map_err(unwritable)?;
     Ok(batch)

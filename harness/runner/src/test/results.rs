@@ -32,8 +32,9 @@ impl Run {
     }
 
     /// The verdict, or what else went wrong: an error of the harness, or a missed threshold.
+    /// [Known findings](crate::Test::known_findings) do not count.
     pub fn status(&self) -> Status {
-        self.done.status()
+        self.done.status_apart()
     }
 
     /// Fails the calling test unless the run is valid.

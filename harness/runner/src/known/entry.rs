@@ -1,0 +1,74 @@
+//! One known finding, and the violations that it covers.
+
+use serde::{Deserialize, Serialize};
+use tribunal_reports::known::{Persistence, Sighting, Signature};
+
+use super::message;
+
+pub(crate) const NO_CRASH: &str = "no-crash";
+pub(crate) const EXIT: &str = "unasked exit";
+
+/// A table `[[finding]]`; `docs/known-findings.md` explains the keys.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub struct KnownEntry {
+    pub(crate) note: String,
+    pub(crate) system: String,
+    pub(crate) property: String,
+    pub(crate) anomaly: String,
+    pub(crate) course: Option<Persistence>,
+    /// Faults that must all have begun.
+    #[serde(default)]
+    pub(crate) needs: Vec<String>,
+    /// Faults of which one must have begun, unless there are none.
+    #[serde(default)]
+    pub(crate) after: Vec<String>,
+    pub(crate) message: Option<String>,
+    /// Whether a run passes although the search behind this violation is incomplete.
+    #[serde(default)]
+    pub(crate) may_hide_others: bool,
+    pub(crate) first_seen: Option<String>,
+}
+
+impl KnownEntry {
+    pub(crate) fn covers(&self, seen: &Signature) -> bool {
+        // A crash leaves only its fatal line if the harness was about to end the node anyway.
+        let is_crash = self.property == NO_CRASH && self.anomaly == EXIT;
+        let says = |pattern: &String| {
+            seen.message.as_ref().is_some_and(|it| message::matches(pattern, it))
+        };
+        (&self.system, &self.property) == (&seen.system, &seen.property)
+            && (self.anomaly == seen.anomaly || is_crash)
+            // A bug that lasts is ended by chance in some runs, for example by the next restart.
+            && (self.course == seen.course || seen.course != Some(Persistence::Lasting))
+            && self.has_its_faults(&seen.after)
+            && self.message.as_ref().is_none_or(says)
+    }
+
+    pub(crate) fn has_its_faults(&self, begun: &[String]) -> bool {
+        self.needs.iter().all(|it| begun.contains(it))
+            && (self.after.is_empty() || self.after.iter().any(|it| begun.contains(it)))
+    }
+
+    /// The signature in words.
+    pub fn title(&self) -> String {
+        let KnownEntry { system, property, anomaly, course, message, .. } = self.clone();
+        let after = Vec::new();
+        let mut title = Signature { system, property, anomaly, course, after, message }.to_string();
+        for (word, faults, joint) in
+            [("needs", &self.needs, " and "), ("after", &self.after, " or ")]
+        {
+            title.extend((!faults.is_empty()).then(|| format!(", {word} {}", faults.join(joint))));
+        }
+        title
+    }
+
+    /// The user's note.
+    pub fn note(&self) -> &str {
+        &self.note
+    }
+
+    pub(crate) fn sighting(&self) -> Sighting {
+        Sighting { title: self.title(), note: Some(self.note.clone()) }
+    }
+}

@@ -1,0 +1,106 @@
+//! Reads and extends the text of `known-findings.toml`.
+
+use std::path::Path;
+
+use serde::Deserialize;
+use toml::Spanned;
+
+use super::{BYTES_MAX, KnownEntry, KnownFindings, NO_CRASH};
+use crate::failure::{Failure, at_line, usage};
+
+const HEADING: &str = "# Violations that fail no run; see `tribunal help known-findings`.\n";
+/// Largest length of a note, and of a signature in words. Each run's log line has both.
+const TEXT_CHARS_MAX: usize = 600;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File {
+    #[serde(default)]
+    finding: Vec<Spanned<KnownEntry>>,
+}
+
+pub(super) fn entries(path: &Path, text: &str) -> Result<Vec<KnownEntry>, Failure> {
+    let at = |offset: usize, failure| {
+        at_line(path, text.bytes().take(offset).filter(|it| *it == b'\n').count() + 1, failure)
+    };
+    let file: File = toml::from_str(text).map_err(|error| {
+        let failure = usage(error.message(), "see `tribunal help known-findings`");
+        at(error.span().map_or(0, |span| span.start), failure)
+    })?;
+    for entry in &file.finding {
+        entry.get_ref().check().map_err(|failure| at(entry.span().start, failure))?;
+    }
+    Ok(file.finding.into_iter().map(Spanned::into_inner).collect())
+}
+
+impl KnownEntry {
+    pub(crate) fn check(&self) -> Result<(), Failure> {
+        let has_words = self.message.as_ref().is_some_and(|it| it.contains(char::is_alphabetic));
+        let is_day = |day: &String| humantime::parse_rfc3339(&format!("{day}T00:00:00Z")).is_ok();
+        let is_long = |text: &str| text.chars().count() > TEXT_CHARS_MAX;
+        Err(if self.note.trim().is_empty() {
+            usage("the note is empty", "say why the finding is accepted, or link to its ticket")
+        } else if is_long(&self.note) || is_long(&self.title()) {
+            usage(
+                format!("the note or the signature has over {TEXT_CHARS_MAX} characters"),
+                "shorten it",
+            )
+        } else if self.property == NO_CRASH && !has_words {
+            usage("this entry would cover every crash", "add message = \"*words of the crash*\"")
+        } else if self.property != NO_CRASH && self.message.is_some() {
+            usage("only the property no-crash has a message", "leave it out")
+        } else if !self.first_seen.as_ref().is_none_or(is_day) {
+            usage("first-seen is not a day", "write it as \"2027-01-31\"")
+        } else {
+            return Ok(());
+        })
+    }
+
+    /// The entry as a table of TOML.
+    pub fn table(&self) -> String {
+        let list = |names: &[String]| {
+            let names: Vec<String> = names.iter().map(|name| string(name)).collect();
+            (!names.is_empty()).then(|| format!("[{}]", names.join(", ")))
+        };
+        let keys = [
+            ("note", Some(string(&self.note))),
+            ("system", Some(string(&self.system))),
+            ("property", Some(string(&self.property))),
+            ("anomaly", Some(string(&self.anomaly))),
+            ("course", self.course.map(|it| string(it.name()))),
+            ("needs", list(&self.needs)),
+            ("after", list(&self.after)),
+            ("message", self.message.as_deref().map(string)),
+            ("may-hide-others", self.may_hide_others.then(|| "true".to_owned())),
+            ("first-seen", self.first_seen.as_deref().map(string)),
+        ];
+        let lines =
+            keys.into_iter().filter_map(|(key, value)| Some(format!("{key} = {}\n", value?)));
+        format!("[[finding]]\n{}", lines.collect::<String>())
+    }
+}
+
+/// A string of JSON is one of TOML, except that TOML also escapes DEL.
+fn string(text: &str) -> String {
+    serde_json::Value::from(text).to_string().replace('\x7f', "\\u007f")
+}
+
+impl KnownFindings {
+    /// The file's text with further entries at its end. Comments and line ends stay.
+    pub(crate) fn text_with(&self, path: &Path, added: &[KnownEntry]) -> Result<String, Failure> {
+        let mut rest = match self.text.chars().last() {
+            None => HEADING.to_owned(),
+            Some('\n') => String::new(),
+            Some(_) => "\n".to_owned(),
+        };
+        rest.extend(added.iter().map(|entry| format!("\n{}", entry.table())));
+        let end = if self.text.contains("\r\n") { "\r\n" } else { "\n" };
+        let text = self.text.clone() + &rest.replace('\n', end);
+        if text.len() as u64 > BYTES_MAX {
+            let message = format!("{} would exceed {} KiB", path.display(), BYTES_MAX >> 10);
+            return Err(usage(message, "remove the entries of fixed bugs"));
+        }
+        entries(path, &text)?;
+        Ok(text)
+    }
+}

@@ -1,0 +1,126 @@
+//! Writes the entries that cover a stored run.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use tribunal_checkers::Budget;
+use tribunal_engine::{Circumstances, Obligations};
+use tribunal_history::{FaultProfile, GateKind, Record, Removed, Status, Trial};
+use tribunal_reports::known::Signature;
+
+use super::comparison::{Comparer, SEARCHES_MAX};
+use crate::context::Context;
+use crate::failure::{Failure, usage};
+use crate::known::{KnownEntry, KnownFindings, message};
+use crate::store::batch_folder::replace;
+use crate::store::bundle::change_since_run;
+use crate::store::find_run;
+use crate::workload::judges::Judges;
+
+/// Time limit of all searches together.
+const SEARCH_LIMIT: Duration = Duration::from_secs(120);
+
+/// Result of [`add_known`].
+#[derive(Debug, serde::Serialize)]
+pub struct Addition {
+    /// The new entries; none if the file covered the run already.
+    pub added: Vec<KnownEntry>,
+    /// Properties whose known violations may hide others, so that such runs do not pass.
+    pub unsearched: Vec<String>,
+}
+
+/// Appends an entry for each violation of a run that `context.known` lacks to the file at `path`.
+///
+/// # Errors
+/// If the run is missing, changed or has no violation, or the file cannot be written.
+pub fn add_known(
+    context: &Context,
+    path: &Path,
+    run: &str,
+    note: &str,
+    may_hide_others: bool,
+) -> Result<Addition, Failure> {
+    let (folder, trial) = find_run(&context.store, run)?;
+    if trial.forbidden_violations().next().is_none() {
+        let message = format!("run {} has no violation that its claim forbids", trial.run_id);
+        return Err(usage(message, "name a failed run; see `tribunal list runs`"));
+    }
+    let unreadable = |message| Failure::new(Status::History, message, "name another run");
+    change_since_run(&folder).map_or(Ok(()), |change| Err(unreadable(change)))?;
+    let (record, _) = folder.shown_record(&trial).map_err(|it| unreadable(it.to_string()))?;
+    let obligations = obligations(&trial, &record);
+    let circumstances = Circumstances::new(&trial, folder.disturbances().unwrap_or_default());
+    let began = Instant::now();
+    let comparer = Comparer {
+        record: &record,
+        folder: Some(&folder),
+        checks: obligations.as_ref().map(|it| (it, &circumstances)),
+        budget: &Budget { stop: &|| began.elapsed() > SEARCH_LIMIT, ..Budget::DEFAULT },
+    };
+    let (mut known, mut unsearched) = (KnownFindings::clone(&context.known), Vec::new());
+    // Each entry lets the search go on to the violations that it would hide.
+    for _ in 0..SEARCHES_MAX {
+        let (comparison, before) = (comparer.compare(&trial, &known), known.entries.len());
+        for violation in comparison.violations {
+            if known.covering(&violation.signature).next().is_none() {
+                let entry = entry(&trial, violation.signature, note, may_hide_others);
+                entry.check()?;
+                known.entries.push(entry);
+            }
+        }
+        unsearched = Vec::from_iter(comparison.unsearched);
+        if known.entries.len() == before {
+            break;
+        }
+    }
+    let added = known.entries.split_off(context.known.entries.len());
+    if !added.is_empty() {
+        write(path, &known.text_with(path, &added)?)?;
+    }
+    Ok(Addition { added, unsearched })
+}
+
+/// Checks of a stored run; `None` if they need the user's programs, or the record is an excerpt.
+fn obligations(trial: &Trial, record: &Record) -> Option<Obligations> {
+    let is_plain =
+        record.test().own.is_empty() && trial.health_row(GateKind::JudgedInParts).is_none();
+    let workload = crate::workload::of_stored(&trial.plan).filter(|_| is_plain)?;
+    let faults = FaultProfile::recorded(&record.faults);
+    Some(Judges::default().obligations(&trial.plan, trial.claim.clone(), &workload, faults))
+}
+
+fn entry(trial: &Trial, seen: Signature, note: &str, may_hide_others: bool) -> KnownEntry {
+    let Signature { system, property, anomaly, course, after, message } = seen;
+    let needs_none =
+        trial.removals.iter().any(|it| it.removed == Removed::AllFaults && it.violation_stays);
+    // Only an experiment shows that a fault is needed. Otherwise any of them may be the cause.
+    let (needs, after) = match trial.shrink_summary() {
+        _ if needs_none => (Vec::new(), Vec::new()),
+        Some(_) => (after, Vec::new()),
+        None => (Vec::new(), after),
+    };
+    let (note, message) = (note.trim().to_owned(), message.as_deref().map(message::pattern));
+    let first_seen = trial.started.get(..10).map(str::to_owned);
+    KnownEntry {
+        note,
+        system,
+        property,
+        anomaly,
+        course,
+        needs,
+        after,
+        message,
+        may_hide_others,
+        first_seen,
+    }
+}
+
+fn write(path: &Path, text: &str) -> Result<(), Failure> {
+    // A link stays a link.
+    let real = path.canonicalize().unwrap_or_else(|_| path.to_path_buf());
+    let name = real.file_name().unwrap_or_default().to_string_lossy();
+    replace(real.parent().unwrap_or(&real), &name, text.as_bytes()).map_err(|error| {
+        let message = format!("cannot write {}: {error}", path.display());
+        Failure::new(Status::Environment, message, "name another file with --known-findings")
+    })
+}

@@ -1,0 +1,170 @@
+//! Finds all kinds of violation behind the known ones, and records which are new.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_checkers::Budget;
+use tribunal_engine::{
+    Circumstances, Obligations, PROGRESS, RunFolder, SetAside, doubt_after_loss,
+};
+use tribunal_history::{GateKind, Nanos, Record, Trial, Verdict};
+use tribunal_reports::known::{Sighting, Signature, is_known, mark_known};
+
+use super::survivors::judge_by_survivors;
+use super::violation::{Violation, faults_until, shown};
+use crate::known::{EXIT, KnownEntry, KnownFindings, NO_CRASH, message};
+
+/// Largest number of searches of one checker. Each sets a further anomaly aside.
+pub(super) const SEARCHES_MAX: usize = 32;
+/// Largest number of sightings of a run. The new ones come first.
+const SIGHTINGS_MAX: usize = 12;
+
+/// Everything about a run that a comparison needs besides its trial.
+pub(crate) struct Comparer<'a> {
+    pub(crate) record: &'a Record,
+    /// Folder with the logs of a live run.
+    pub(crate) folder: Option<&'a RunFolder>,
+    /// `None` if the checkers cannot run again.
+    pub(crate) checks: Option<(&'a Obligations, &'a Circumstances)>,
+    pub(crate) budget: &'a Budget<'a>,
+}
+
+/// Violations of a run, as far as known ones hide them.
+pub(super) struct Comparison {
+    pub(super) violations: Vec<Violation>,
+    /// Number of the first violations that the run showed without a search.
+    shown: usize,
+    /// Properties whose known violations may hide others, without the user's consent.
+    pub(super) unsearched: BTreeSet<String>,
+}
+
+impl Comparer<'_> {
+    pub(super) fn compare(&self, trial: &Trial, known: &KnownFindings) -> Comparison {
+        let mut violations = shown(trial, self.record, self.folder);
+        let shown = violations.len();
+        // The run itself observes a missing recovery, and so no checker stops at it.
+        let hiding = violations.iter().map(|it| &it.signature).filter(|it| it.anomaly != PROGRESS);
+        let mut unsearched: BTreeSet<_> = hiding.map(|it| it.property.clone()).collect();
+        unsearched.retain(|property| {
+            let is_complete = match property.as_str() {
+                NO_CRASH => !self
+                    .folder
+                    .is_some_and(|it| it.has_unread_fatal_lines(trial.fatal_texts.as_deref())),
+                _ => self.search(trial, known, property, &mut violations),
+            };
+            let mut own = violations.iter().filter(|it| it.signature.property == *property);
+            !is_complete
+                && !own.all(|it| known.covering(&it.signature).any(|it| it.may_hide_others))
+        });
+        Comparison { violations, shown, unsearched }
+    }
+
+    /// Adds the violations behind the known ones of a property. Returns false if some may be left.
+    fn search(
+        &self,
+        trial: &Trial,
+        known: &KnownFindings,
+        property: &str,
+        violations: &mut Vec<Violation>,
+    ) -> bool {
+        let Some((obligations, circumstances)) = self.checks else { return false };
+        let (mut searched, mut is_complete) = (Vec::new(), false);
+        for _ in 0..SEARCHES_MAX {
+            let own =
+                violations.iter().map(|it| &it.signature).filter(|it| it.property == property);
+            let set_aside = self.set_aside(known, own);
+            if set_aside == searched {
+                return is_complete;
+            }
+            let behind =
+                obligations.behind((property, &set_aside), self.record, circumstances, self.budget);
+            is_complete = behind.is_complete && behind.proven.is_empty();
+            searched = set_aside;
+            let proven = behind.proven.into_iter().map(|it| (it.clone(), it));
+            for (found, finding) in proven.chain(behind.doubted) {
+                let signature = Violation::new(trial, self.record, found).signature;
+                if violations.iter().all(|it| it.signature != signature) {
+                    violations.push(Violation { finding, signature });
+                }
+            }
+        }
+        false
+    }
+
+    /// The known anomalies among these, each from the time at which an entry had its faults.
+    fn set_aside<'a>(
+        &self,
+        known: &KnownFindings,
+        seen: impl Iterator<Item = &'a Signature>,
+    ) -> Vec<SetAside> {
+        let mut times: Vec<Nanos> = self.record.faults.iter().filter_map(|it| it.begun).collect();
+        times.push(Nanos::ZERO);
+        times.sort_unstable();
+        let mut earliest = BTreeMap::new();
+        for entry in seen.flat_map(|it| known.covering(it)) {
+            let lacks = |time: &Nanos| !entry.has_its_faults(&faults_until(self.record, *time));
+            let time = times.get(times.partition_point(lacks)).copied().unwrap_or(Nanos::MAX);
+            let since = earliest.entry(entry.anomaly.clone()).or_insert(time);
+            *since = time.min(*since);
+        }
+        earliest.into_iter().map(|(anomaly, since)| SetAside { anomaly, since }).collect()
+    }
+
+    /// Marks the known violations of a judged run, and adds those that they hid. `was_stopped` says
+    /// that the load ended at the first violation.
+    pub(crate) fn apply(&self, trial: &mut Trial, known: &KnownFindings, was_stopped: bool) {
+        if known.path.is_none() || trial.forbidden_violations().next().is_none() {
+            return;
+        }
+        let Comparison { violations, shown, unsearched } = self.compare(trial, known);
+        let is_new = |it: &&Violation| known.covering(&it.signature).next().is_none();
+        trial.findings.extend(violations[shown..].iter().map(|it| it.finding.clone()));
+        for finding in trial.findings.iter_mut().filter(|it| it.verdict == Verdict::Invalid) {
+            let is_part = |it: &&Violation| match finding.checker.as_str() {
+                NO_CRASH => it.finding.checker == NO_CRASH,
+                _ => it.finding == *finding,
+            };
+            let parts: Vec<&Violation> = violations.iter().filter(is_part).collect();
+            match parts.iter().position(is_new) {
+                None => mark_known(finding),
+                Some(0) => {}
+                // The finding quotes the first crash, but the run fails for this one.
+                Some(later) => finding.clone_from(&parts[later].finding),
+            }
+        }
+        doubt_after_loss(&mut trial.findings, &trial.exits);
+        trial.findings.sort_by_key(is_known);
+        trial.health.extend(sightings(&violations, known).into_iter().map(Sighting::into_row));
+        if violations.iter().any(|it| is_new(&it)) {
+            return;
+        }
+        if violations.iter().any(|it| it.signature.anomaly == EXIT) {
+            judge_by_survivors(trial, self.record);
+        }
+        for property in unsearched {
+            let gate = GateKind::Other(format!("search behind the known findings of {property}"));
+            let remedy = "to accept that, set may-hide-others = true in their entries";
+            trial.gates.push(gate.check(false, "incomplete, so they may hide others", remedy));
+        }
+        if was_stopped {
+            let gate = GateKind::Other("load after the known finding".into());
+            trial.gates.push(gate.check(false, "none", "leave out --stop-on-violation"));
+        }
+    }
+}
+
+fn sightings(violations: &[Violation], known: &KnownFindings) -> Vec<Sighting> {
+    let mut all = Vec::new();
+    for Violation { signature, .. } in violations {
+        let before = all.len();
+        all.extend(known.covering(signature).map(KnownEntry::sighting));
+        if all.len() == before {
+            let message = signature.message.as_deref().map(message::pattern);
+            let title = Signature { message, ..signature.clone() }.to_string();
+            all.push(Sighting { title: tribunal_reports::clean(&title, 400), note: None });
+        }
+    }
+    all.sort_by_cached_key(|it| (it.note.is_some(), it.title.clone()));
+    all.dedup_by(|a, b| a.title == b.title);
+    all.truncate(SIGHTINGS_MAX);
+    all
+}

@@ -1,0 +1,89 @@
+//! Stored form of the comparison with the known findings. The released types cannot get a field, so
+//! a trial has it in health rows, and a log line in points. No other code knows that.
+
+use tribunal_history::{Check, Finding, Point, RunLine, Status, Trial, Verdict};
+
+const KNOWN: &str = "known finding";
+const NEW: &str = "new finding";
+const APART: &str = "exit code apart from known findings";
+const KNOWN_DETAIL: &str = "this is a known finding";
+
+/// A finding that a run had. Runs have none unless a file of known findings was read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Sighting {
+    /// Title of the entry, or of the signature if there is no entry.
+    pub title: String,
+    /// Note of the entry; `None` for a new finding.
+    pub note: Option<String>,
+}
+
+impl Sighting {
+    fn read(kind: &str, title: &str, note: &str) -> Option<Sighting> {
+        let note = || (kind == KNOWN).then(|| note.to_owned());
+        [KNOWN, NEW].contains(&kind).then(|| Sighting { title: title.to_owned(), note: note() })
+    }
+
+    fn parts(self) -> (String, String, String) {
+        let kind = if self.note.is_some() { KNOWN } else { NEW };
+        (kind.to_owned(), self.title, self.note.unwrap_or_default())
+    }
+
+    /// Sightings of a run.
+    pub fn of_trial(trial: &Trial) -> impl Iterator<Item = Sighting> {
+        trial.health.iter().filter_map(|it| Sighting::read(&it.name, &it.figure, &it.remedy))
+    }
+
+    /// Sightings of the run with this log line.
+    pub fn of_line(line: &RunLine) -> impl Iterator<Item = Sighting> {
+        line.points.iter().filter_map(|it| Sighting::read(&it.kind, &it.name, &it.words))
+    }
+
+    /// Form for [`Trial::health`].
+    pub fn into_row(self) -> Check {
+        let (name, figure, remedy) = self.parts();
+        Check { name, passed: None, figure, remedy, shared: false }
+    }
+
+    /// Form for [`RunLine::points`].
+    pub fn into_point(self) -> Point {
+        let (kind, name, words) = self.parts();
+        Point { name, verdict: Verdict::Valid, kind, words }
+    }
+}
+
+/// Whether an entry covers this violation.
+pub fn is_known(finding: &Finding) -> bool {
+    finding.details.iter().any(|line| line == KNOWN_DETAIL)
+}
+
+/// Records that an entry covers this violation.
+pub fn mark_known(finding: &mut Finding) {
+    finding.details.push(KNOWN_DETAIL.to_owned());
+}
+
+/// Removes these records from all violations of a run.
+pub fn unmark_known(trial: &mut Trial) {
+    trial.findings.iter_mut().for_each(|it| it.details.retain(|line| line != KNOWN_DETAIL));
+}
+
+/// Status of a run apart from its violations; `None` unless it has some, and all are known.
+pub fn status_apart(line: &RunLine) -> Option<Status> {
+    let point = line.points.iter().find(|point| point.kind == APART)?;
+    point.words.parse().ok().map(Status::of_code)
+}
+
+/// Records the result of [`status_apart`].
+pub fn set_status_apart(line: &mut RunLine, status: Status) {
+    let words = status.code().to_string();
+    line.points.push(Point {
+        name: APART.into(),
+        verdict: Verdict::Valid,
+        kind: APART.into(),
+        words,
+    });
+}
+
+/// Whether a point of this kind, or a row of this name, is one of this module, and no check.
+pub(crate) fn is_of_comparison(kind: &str) -> bool {
+    [KNOWN, NEW, APART].contains(&kind)
+}
