@@ -67,8 +67,8 @@ fn add(cli: &Cli, run: &str, note: &str, may_hide_others: bool) -> Result<(), Fa
     }
     for property in &addition.unsearched {
         output::progress(format!(
-            "warning: the search behind these violations of {} is incomplete. Runs in which it is \
-             end with 2, unless their entries have may-hide-others = true",
+            "warning: the search behind these violations of {} is incomplete. Such runs count \
+             as unknown, unless their entries have may-hide-others = true",
             clean(property, 100)
         ));
     }

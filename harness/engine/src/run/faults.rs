@@ -64,6 +64,8 @@ pub(super) struct FaultTracker {
     pub(super) has_programs: bool,
     /// Such nodes that have stopped after a fault of their disk, which they may.
     pub(super) disk_victims: BTreeSet<NodeId>,
+    /// Nodes that are down after a crash, if the run goes on without them.
+    pub(super) crashed: BTreeSet<NodeId>,
 }
 
 /// Result of installing a fault.
@@ -166,6 +168,7 @@ impl FaultTracker {
             invoked: 0,
             has_programs: false,
             disk_victims: BTreeSet::new(),
+            crashed: BTreeSet::new(),
         }
     }
 

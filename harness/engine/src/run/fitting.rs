@@ -36,6 +36,9 @@ pub struct Fitting {
     pub own_fault_time: Nanos,
     /// Time without operations between the last heal and the final reads.
     pub quiet_time: Nanos,
+    /// Whether the recovery and the final reads go on without nodes that have crashed.
+    #[doc(hidden)]
+    pub spares_crashed: bool,
     /// Inputs of the run besides its plan.
     pub test: TestFile,
     /// Patterns of files outside the data directory that the system calls no data.

@@ -232,7 +232,11 @@ impl Run {
         let first_answers =
             recovered.iter().map(|(node, at)| self.phases.settling.answer_of(*node).unwrap_or(*at));
         let slowest = first_answers.max().zip(healed).map(|(last, healed)| last - healed);
+        let crashed: Vec<_> = self.faults.crashed.iter().map(NodeId::to_string).collect();
         let figure = match (missing.is_empty(), slowest) {
+            (true, _) if !crashed.is_empty() => {
+                format!("without {}, which crashed", crashed.join(", "))
+            }
             (true, Some(slowest)) if NodeId::all(self.gates.nodes).any(|it| self.refuses(it)) => {
                 format!("{slowest}; followers refuse")
             }

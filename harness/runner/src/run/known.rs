@@ -16,6 +16,25 @@ use tribunal_reports::known::{Sighting, Signature, is_known};
 
 use super::FinishedRun;
 use crate::context::Context;
+use crate::known::{EXIT, NO_CRASH};
+use crate::plan::PreparedTest;
+
+pub(super) fn has_entries(prepared: &PreparedTest) -> bool {
+    prepared.context.known.of_system(&prepared.plan.system).next().is_some()
+}
+
+/// Lets a live run go on after a violation that may be known. A simulation must not depend on the
+/// file, or it could not be repeated.
+pub(super) fn go_past_known(prepared: &mut PreparedTest) {
+    if !has_entries(prepared) || prepared.cluster.abilities().repeats_exactly {
+        return;
+    }
+    prepared.stop_on_violation = false;
+    // Where crashes are allowed, only the missing recovery shows a node that stays down.
+    prepared.fitting.spares_crashed =
+        prepared.context.known.of_system(&prepared.plan.system).any(|it| it.anomaly == EXIT)
+            && !prepared.claim().rungs.iter().any(|level| level.permits(NO_CRASH, EXIT));
+}
 
 /// The run as if its claim allowed its violations; `None` unless it has some, and all are known.
 pub(crate) fn apart_from_known(trial: &Trial) -> Option<Trial> {

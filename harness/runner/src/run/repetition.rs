@@ -12,7 +12,7 @@ use tribunal_history::{
 };
 use tribunal_reports::known::Sighting;
 
-use super::known::{Comparer, apart_from_known};
+use super::known::{Comparer, apart_from_known, go_past_known, has_entries};
 use super::recovery::{Patience, is_obstacle};
 use super::{FinishedRun, attempt_once};
 use crate::context::Context;
@@ -99,13 +99,10 @@ impl Question {
 /// # Errors
 /// As [`attempt_once`].
 pub(crate) fn attempt_with(
-    mut prepared: PreparedTest,
+    prepared: PreparedTest,
     position: Option<BatchPosition>,
     settings: &Settings,
 ) -> Result<FinishedRun, Failure> {
-    // The first violation may be a known one, after which the run must go on.
-    prepared.stop_on_violation &=
-        prepared.cluster.abilities().repeats_exactly || !has_entries(&prepared);
     repeating(prepared, position, settings, &[Question::Stall, Question::Recovery, Question::Start])
 }
 
@@ -128,11 +125,12 @@ pub(crate) fn attempt(
 }
 
 fn repeating(
-    prepared: PreparedTest,
+    mut prepared: PreparedTest,
     position: Option<BatchPosition>,
     settings: &Settings,
     questions: &[Question],
 ) -> Result<FinishedRun, Failure> {
+    go_past_known(&mut prepared);
     if !can_repeat(&prepared) {
         return attempt_once(prepared, position, settings, Patience::Planned);
     }
@@ -184,10 +182,6 @@ fn repeating(
         compare_late(context, &mut runs[0]);
     }
     Ok(conclude(context, settings, runs, is_answered, &reason))
-}
-
-fn has_entries(prepared: &PreparedTest) -> bool {
-    prepared.context.known.of_system(&prepared.plan.system).next().is_some()
 }
 
 /// A simulation would end the same way, and servers that Tribunal does not start keep the data of

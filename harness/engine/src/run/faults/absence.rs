@@ -53,9 +53,10 @@ impl FaultTracker {
         }
     }
 
-    /// Nodes that have left permanently, and a minority that refuses its disks.
+    /// Nodes that have left permanently, spared crashed ones, and a minority that refuses its disks.
     pub(in crate::run) fn departed(&self) -> BTreeSet<NodeId> {
         let mut all = nodes(self.entries().iter().filter(|entry| entry.has_left()));
+        all.extend(&self.crashed);
         let others = NodeId::all(self.nodes).filter(|it| !self.disk_victims.contains(it));
         if !self.disk_victims.is_empty() && self.topology.has_quorum_in(&others.collect::<Vec<_>>())
         {

@@ -67,11 +67,11 @@ fn announces(line: &FatalLine<'_>, record: &Record, dead: NodeId, exit: Nanos) -
     let Some(logged) = line.time.filter(|_| line.found.node == dead) else { return false };
     // The line may arrive after the news of the exit.
     let (from, to) = (logged.min(exit), logged.max(exit));
-    let is_start_between = |event: &NodeEvent| {
-        matches!(event, NodeEvent::State { node, time, state: NodeState::Starting, .. }
-            if *node == dead && (from..=to).contains(time))
+    let is_change_between = |event: &NodeEvent| {
+        matches!(event, NodeEvent::State { node, time, .. }
+            if *node == dead && from < *time && *time < to)
     };
-    to.since(from) <= DYING_TIME && !record.node_events.iter().any(is_start_between)
+    to.since(from) <= DYING_TIME && !record.node_events.iter().any(is_change_between)
 }
 
 /// The path of the run's folder differs between runs and machines.

@@ -96,7 +96,7 @@ impl<'a> LiveRuns<'a> {
             return Ok(Some(failed));
         }
         discard(self.context, &done.trial.run_id);
-        match (done.status(), timed_failures(&done.trial).into_iter().next()) {
+        match (done.status_apart(), timed_failures(&done.trial).into_iter().next()) {
             (Status::Invalid, Some((other, _))) => {
                 self.announce(candidate, &format!("fails in another way: {other}"));
                 *self.effort.others.entry(other).or_default() += 1;
