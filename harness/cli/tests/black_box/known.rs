@@ -130,7 +130,8 @@ fn campaigns_merges_and_jobs_take_known_findings_along() {
 }
 
 #[test]
-fn a_hunt_and_its_regression_test_go_past_a_known_finding() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_hunts_and_regression_tests_go_past_a_known_finding() {
     let project = Project::new();
     let hunt = "hunt --workload register --seed 1 --runs 12 --shrink-budget 0 --continue \
                 --nodes 3 --rate 100 --time-limit 6s --bug read.local_leader --nemesis isolate-leader";
@@ -144,6 +145,19 @@ fn a_hunt_and_its_regression_test_go_past_a_known_finding() {
     project.call("run --plan test.json --runs 2").exits(0).prints("had only known findings");
     project.0.file(FILE, "");
     project.call(hunt).exits(1).prints("failed again");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_finding_that_may_hide_others_needs_consent() {
+    let project = Project::new();
+    let hunt = "hunt --bug vote.no_log_check --workload register --nemesis partition --seed 1 \
+                --runs 12 --shrink-budget 0";
+    project.call(hunt).exits(1);
+    project.call("known add --note open").exits(0).prints("of invariants is incomplete");
+    project.call("known add --note open --may-hide-others --known-findings wide.toml").exits(0);
+    project.call(hunt).exits(2).prints("may hide others");
+    project.call(&format!("{hunt} --known-findings wide.toml")).exits(0).prints("INVALID");
 }
 
 #[test]
@@ -171,7 +185,8 @@ fn a_wrong_file_is_refused_with_its_line() {
 }
 
 #[test]
-fn a_test_in_rust_reads_known_findings() {
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn long_test_a_test_in_rust_reads_known_findings() {
     use tribunal_runner::{Status, Test};
     let project = Project::knowing(ENTRY);
     let test = Test::new("raft").store(project.0.store()).seed(3);

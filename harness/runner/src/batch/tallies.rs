@@ -204,6 +204,7 @@ mod tests {
             status: Status::Valid,
             is_missed: false,
             is_known: false,
+            unsearched: None,
             sightings: Vec::new(),
             has_violation: false,
             workload: "register".into(),

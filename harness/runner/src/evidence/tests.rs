@@ -12,6 +12,7 @@ fn run(status: Status, workload: &str, passed: &[GateKind], failed: &[GateKind])
         status,
         is_missed: false,
         is_known: false,
+        unsearched: None,
         sightings: Vec::new(),
         has_violation: false,
         workload: workload.into(),

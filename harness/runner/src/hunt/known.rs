@@ -1,5 +1,6 @@
 //! Known findings in a hunt: they are counted, and neither end it nor get a regression test.
 
+use tribunal_history::{Status, Verdict};
 use tribunal_reports::hunt::HuntFinding;
 use tribunal_reports::known::ListedFinding;
 
@@ -16,6 +17,13 @@ const LISTED_MAX: usize = 200;
 impl RunningHunt<'_> {
     /// Adds the findings of a run to the list. Returns whether the list lacked one.
     pub(super) fn list_findings(&mut self, summary: &SimSummary) -> bool {
+        if summary.is_known && summary.verdict == Some(Verdict::Invalid) {
+            self.report.status = Status::Invalid.code();
+        }
+        // Runs without the known violation say nothing about what it hides.
+        if self.report.coverage.is_empty() {
+            self.report.coverage.extend(summary.unsearched.clone());
+        }
         let (list, started) = (&mut self.report.listed, &self.night.started);
         let before = list.len();
         for sighting in

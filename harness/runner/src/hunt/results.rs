@@ -147,17 +147,18 @@ impl RunningHunt<'_> {
         report.counted = self.counts.remarks.iter().map(|(what, n)| (what.clone(), *n)).collect();
         report.not_reached = Some(self.scope.not_reached(&tallies.evidence));
         self.state.note_topics(&self.policy.tried_in_vain(&tallies.evidence), &tallies.evidence);
+        let unsearched = std::mem::take(&mut report.coverage);
         // A violation needs no evidence.
         if !self.statuses.contains(&Status::Invalid) {
             evidence::judge(&mut report, &self.policy, &tallies.evidence);
-            report.coverage.splice(..0, self.counts.missed_data.clone());
+            report.coverage.splice(..0, self.counts.missed_data.iter().cloned().chain(unsearched));
         }
         let lacks = report.coverage.iter().any(|row| row.passed == Some(false));
         let results = self.statuses.iter().copied().chain(lacks.then_some(Status::Unknown));
         let errors = self.failures.iter().map(|failure| failure.status);
         let least = errors.fold(missing.as_ref().map_or(Status::Valid, |it| it.1), Status::merge);
         self.context.known.complete(&mut report.listed, &[self.planned.system]);
-        let known = (report.runs.known > 0).then_some(Status::Invalid);
+        let known = [Status::of_code(self.report.status)];
         report.status = results.clone().chain(known).fold(least, Status::merge).code();
         let counted = results.map(|status| {
             let has_violation = status == Status::Unknown && report.has_unconfirmed();

@@ -19,6 +19,11 @@ use crate::context::Context;
 use crate::known::{EXIT, NO_CRASH};
 use crate::plan::PreparedTest;
 
+/// Gate that fails if known violations may hide others.
+pub(crate) fn search_gate() -> GateKind {
+    GateKind::Other("search behind known findings".into())
+}
+
 pub(super) fn has_entries(prepared: &PreparedTest) -> bool {
     prepared.context.known.of_system(&prepared.plan.system).next().is_some()
 }

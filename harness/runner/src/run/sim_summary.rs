@@ -13,7 +13,7 @@ use tribunal_history::{
 use tribunal_reports::known::{Sighting, is_known};
 use tribunal_reports::partition_totals;
 
-use super::known::apart_from_known;
+use super::known::{apart_from_known, search_gate};
 use super::{FinishedRun, post_run, trial};
 use crate::plan::{PreparedTest, run_options};
 use crate::run::sim;
@@ -33,6 +33,8 @@ pub(crate) struct SimSummary {
     pub has_violation: bool,
     /// Whether the run has violations, and all are known. The fields above then ignore them.
     pub is_known: bool,
+    /// Failed gate, if they may hide others.
+    pub unsearched: Option<Check>,
     /// Its new and known findings.
     pub sightings: Vec<Sighting>,
     /// Name of the workload.
@@ -103,6 +105,7 @@ pub(crate) fn inspected_summary(
         is_missed: false,
         has_violation: false,
         is_known: false,
+        unsearched: None,
         sightings: Vec::new(),
         workload: String::new(),
         effective_faults: 0,
@@ -137,6 +140,7 @@ pub(crate) fn summarize(mut trial: Trial, record: &Record) -> SimSummary {
     leave_gates_to_batch(&mut trial);
     SimSummary {
         is_known,
+        unsearched: trial.gates.iter().find(|it| is_known && it.kind() == search_gate()).cloned(),
         sightings: Sighting::of_trial(&trial).collect(),
         converged,
         partitions: PartitionTotals::default(),
@@ -342,6 +346,7 @@ mod tests {
             is_missed: false,
             has_violation: false,
             is_known: false,
+            unsearched: None,
             sightings: Vec::new(),
             workload: String::new(),
             effective_faults: 0,

@@ -53,7 +53,7 @@ impl FaultTracker {
         }
     }
 
-    /// Nodes that have left permanently, spared crashed ones, and a minority that refuses its disks.
+    /// Nodes that have left for good or are spared, and a minority that refuses its disks.
     pub(in crate::run) fn departed(&self) -> BTreeSet<NodeId> {
         let mut all = nodes(self.entries().iter().filter(|entry| entry.has_left()));
         all.extend(&self.crashed);

@@ -141,9 +141,9 @@ impl Comparer<'_> {
             judge_by_survivors(trial, self.record);
         }
         for property in unsearched {
-            let gate = GateKind::Other(format!("search behind the known findings of {property}"));
+            let figure = format!("incomplete for {property}, so they may hide others");
             let remedy = "to accept that, set may-hide-others = true in their entries";
-            trial.gates.push(gate.check(false, "incomplete, so they may hide others", remedy));
+            trial.gates.push(super::search_gate().check(false, figure, remedy));
         }
         if was_stopped {
             let gate = GateKind::Other("load after the known finding".into());
