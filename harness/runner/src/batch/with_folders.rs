@@ -101,7 +101,8 @@ impl RunningBatch<'_> {
     /// batch has not failed for one.
     fn keep_if_news(&mut self, number: u64, done: &FinishedRun) {
         let full_status = FullStatus::of_run(done);
-        if full_status.has_violation && self.status != Some(Status::Invalid) {
+        let is_new = full_status.has_violation && full_status.known.is_none();
+        if is_new && self.status != Some(Status::Invalid) {
             self.store_run(number, self.line_and_step(number, done));
             let status = self.count_if_failed(full_status);
             self.merge_status(status);
@@ -114,7 +115,7 @@ impl RunningBatch<'_> {
     fn evaluate_stored(&mut self, number: u64, done: FinishedRun) -> Result<Status, Failure> {
         let (status, in_batch) = (done.status(), done.status_in_batch());
         // Write the gates before the log line, from which another process may continue.
-        self.last_gates = counted_gates(&done.trial.gates, in_batch);
+        self.last_gates = counted_gates(&done.trial.gates, done.status_apart_in_batch());
         self.mark_evaluated(number);
         if self.is_continuable && status != Status::Interrupted {
             self.tallies.partitions.add(&partition_totals(&done.trial, &done.record));
@@ -124,7 +125,7 @@ impl RunningBatch<'_> {
             return Ok(Status::Valid);
         }
         self.store_run(number, self.line_and_step(number, &done));
-        let full_status = FullStatus::of_run(&done);
+        let full_status = FullStatus::in_batch(&done);
         // End the batch, because a problem of the machine would affect the next seed as well.
         if let Some(failure) = done.failure.filter(|it| it.status == Status::Environment) {
             return Err(failure);

@@ -71,7 +71,7 @@ impl RunningHunt<'_> {
         }
         // A node that crashes at its start also fails the set-up, which must not hide the finding.
         if summary.status != Status::Invalid {
-            summary.status = done.status_in_batch();
+            summary.status = done.status_apart_in_batch();
         }
         let source = Source::Live(Box::new(done));
         Tried { candidate: candidate.clone(), summary, inspection, source }
