@@ -27,6 +27,7 @@ use crate::logs::LogsArgs;
 use crate::maelstrom::{MaelstromArgs, with_maelstrom_words};
 use crate::manual::{HelpArgs, ManArgs};
 use crate::new::NewArgs;
+use crate::project::ProjectArgs;
 use crate::replay::ReplayArgs;
 use crate::run::RunArgs;
 use crate::schema::SchemaArgs;
@@ -200,9 +201,15 @@ pub(crate) struct ShrinkArgs {
     /// Program, if the run tested one that speaks Maelstrom's protocol
     #[arg(long, value_name = "PROGRAM", conflicts_with = "system")]
     pub maelstrom: Option<String>,
+    /// Number of live runs at a time [default: as many as the machine bears]
+    #[arg(long, value_name = "N", allow_negative_numbers = true)]
+    pub jobs: Option<i64>,
     /// Open the report of the small run in the browser.
     #[arg(long)]
     pub open: bool,
+    /// Flags for the project file, which gives only the system's folder or program.
+    #[command(flatten, next_help_heading = "Project file")]
+    pub project: ProjectArgs,
     /// Flags that name other machines.
     #[command(flatten, next_help_heading = "Other machines")]
     pub sites: SiteArgs,

@@ -11,7 +11,9 @@ pub(crate) use location::{is_found, is_of_stranger, nearest};
 use std::sync::Arc;
 
 use tribunal_runner::unstable::keys::{Key, Kind};
-use tribunal_runner::unstable::{HuntSettings, Origins, Settings, Threshold, keys};
+use tribunal_runner::unstable::{
+    Context, HuntSettings, NeededSystem, Origins, Settings, Threshold, keys,
+};
 
 use crate::exit::{Failure, usage};
 use crate::output;
@@ -25,16 +27,61 @@ use file::{DEFAULT_PROFILE, ProjectFile};
 /// # Errors
 /// If the file cannot be read or has an error, or the profile does not exist.
 pub(crate) fn apply(settings: &Settings, project: &ProjectArgs) -> Result<Settings, Failure> {
-    let is_named = project.profile.is_some() || project.project.is_some();
     match &settings.plan {
         None => applied(settings, project, ("settings", &|_| true)),
-        Some(_) if is_named => applied(
+        Some(_) if project.is_named() => applied(
             settings,
             project,
             ("settings that do not change the plan", &|key| !key.changes_run),
         ),
         Some(_) => Ok(settings.clone()),
     }
+}
+
+/// As [`apply`], but a stored plan also gets the folder or the program that it needs.
+///
+/// # Errors
+/// As [`for_stored`].
+pub(crate) fn for_run(
+    context: &Context,
+    flags: &Settings,
+    project: &ProjectArgs,
+) -> Result<Settings, Failure> {
+    match flags.plan.as_deref().and_then(|name| NeededSystem::of(context, flags, name)) {
+        Some(needed) => with_system(&needed, flags, project, project.is_named()),
+        None => apply(flags, project),
+    }
+}
+
+/// Adds only the folder or the program that this stored run needs. Reads no file if it needs none.
+///
+/// # Errors
+/// As [`apply`], or if the file names another system.
+pub(crate) fn for_stored(
+    context: &Context,
+    flags: &Settings,
+    project: &ProjectArgs,
+    run: &str,
+) -> Result<Settings, Failure> {
+    match NeededSystem::of(context, flags, run) {
+        Some(needed) => with_system(&needed, flags, project, false),
+        None => Ok(flags.clone()),
+    }
+}
+
+/// With `takes_others`, also adds the keys that do not change a run.
+fn with_system(
+    needed: &NeededSystem,
+    flags: &Settings,
+    project: &ProjectArgs,
+    takes_others: bool,
+) -> Result<Settings, Failure> {
+    let what = if takes_others { "settings that do not change the plan" } else { "system" };
+    let applies =
+        |key: &Key| matches!(key.name, "system" | "maelstrom") || takes_others && !key.changes_run;
+    let settings = applied(flags, project, (what, &applies))?;
+    needed.refuse_another(&settings)?;
+    Ok(settings)
 }
 
 /// Thresholds of the project file and their origins. A campaign takes nothing else from the file,

@@ -5,11 +5,11 @@ mod args;
 pub(crate) use args::ReplayArgs;
 
 use tribunal_runner::ClusterKind;
-use tribunal_runner::unstable::{ReplaySettings, replay};
+use tribunal_runner::unstable::{ReplaySettings, Settings, replay};
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
-use crate::output;
+use crate::{output, project};
 use args::TargetsOf;
 
 /// Runs `tribunal replay`.
@@ -17,20 +17,27 @@ use args::TargetsOf;
 /// # Errors
 /// If a flag is invalid, or if the only given run cannot be replayed.
 pub(crate) fn command(cli: &Cli, args: &ReplayArgs) -> Result<Exit, Failure> {
-    let settings = ReplaySettings {
+    let (system, maelstrom) = (args.system.clone(), args.maelstrom.clone());
+    let flags = Settings { system, maelstrom, ..Settings::default() };
+    let mut settings = ReplaySettings {
         cluster: args.cluster.clone(),
-        system: args.system.clone(),
-        maelstrom: args.maelstrom.clone(),
+        jobs: args.jobs,
         times: args.times,
         sites: args.sites.settings().sites,
         keeps_targets: args.targets.map(|targets| targets == TargetsOf::Resolved),
+        ..ReplaySettings::default()
     };
     // Refuse wrong flags once, and not for each run.
     settings.times()?;
     args.cluster.as_deref().map(ClusterKind::named).transpose()?;
     let (mut worst, mut documents) = (None, Vec::new());
     for name in &args.runs {
-        let exit = match replay(&cli.context(), &settings, name) {
+        let context = cli.context();
+        let replayed = project::for_stored(&context, &flags, &args.project, name).and_then(|it| {
+            (settings.system, settings.maelstrom) = (it.system, it.maelstrom);
+            replay(&context, &settings, name)
+        });
+        let exit = match replayed {
             Err(failure) if args.runs.len() == 1 => return Err(failure),
             Err(failure) => {
                 output::failure(&failure);

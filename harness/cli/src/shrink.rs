@@ -4,8 +4,8 @@ use tribunal_runner::unstable::{Settings, parse_time, shrink};
 
 use crate::args::{Cli, ShrinkArgs};
 use crate::exit::{Exit, Failure, usage};
-use crate::output;
 use crate::run::finish;
+use crate::{output, project};
 
 /// Runs `tribunal shrink`.
 pub(crate) fn command(cli: &Cli, args: &ShrinkArgs) -> Result<Exit, Failure> {
@@ -16,8 +16,10 @@ pub(crate) fn command(cli: &Cli, args: &ShrinkArgs) -> Result<Exit, Failure> {
         .transpose()
         .map_err(|reason| usage(format!("--time-limit: {reason}"), "write it as 60s or 2m"))?;
     let (system, maelstrom) = (args.system.clone(), args.maelstrom.clone());
-    let settings =
+    let mut flags =
         Settings { system, maelstrom, sites: args.sites.settings().sites, ..Settings::default() };
+    flags.batch.jobs = args.jobs;
+    let settings = project::for_stored(&cli.context(), &flags, &args.project, &args.run)?;
     let shrunk = shrink(&cli.context(), &settings, &args.run, budget.map(|it| it.to_duration()))?;
     let exit = finish(cli, shrunk.run, args.open)?;
     output::progress(format!("\n{}", shrunk.lines.join("\n")));

@@ -9,6 +9,7 @@ mod failure_detectors;
 mod fault_times;
 mod files;
 mod machines;
+mod needed_system;
 mod numbers;
 mod obligations;
 mod observable;
@@ -29,6 +30,7 @@ mod triggers;
 
 pub use consistency_model::isolation_levels;
 pub(crate) use files::{read_plan_text, with_absolute_paths};
+pub use needed_system::NeededSystem;
 pub(crate) use numbers::whole_number;
 pub use prepared_test::PreparedTest;
 pub(crate) use recovery::progress_bound;

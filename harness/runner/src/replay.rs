@@ -34,6 +34,8 @@ pub struct ReplaySettings {
     pub maelstrom: Option<String>,
     /// Number of runs on a live cluster.
     pub times: Option<i64>,
+    /// Number of live runs at a time; `None` for as many as the machine bears.
+    pub jobs: Option<i64>,
     /// Whether faults hit the nodes and links of the recorded run, instead of resolving the roles
     /// of the plan again.
     pub keeps_targets: Option<bool>,
@@ -57,8 +59,9 @@ impl ReplaySettings {
     /// Number of runs on a live cluster.
     ///
     /// # Errors
-    /// If it is out of range.
+    /// If it is out of range, or `jobs` is.
     pub fn times(&self) -> Result<u64, Failure> {
+        crate::parallel::jobs(self.jobs)?;
         let times = self.times.unwrap_or(TIMES_DEFAULT);
         if (1..=TIMES_MAX).contains(&times) {
             return Ok(times as u64);

@@ -117,7 +117,7 @@ pub struct BatchSettings {
     pub keep_all: bool,
     /// Number of failed runs that keep their folders.
     pub keep_failures: Option<i64>,
-    /// Whether one simulation of each kind of violation is shrunk.
+    /// Whether one run of each kind of violation is shrunk.
     pub shrink: bool,
 }
 

@@ -6,6 +6,7 @@
 
 mod budget;
 mod needs;
+mod numbering;
 mod oracle;
 mod regression_file;
 mod result;
@@ -28,11 +29,12 @@ use crate::clusters::abilities;
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::observer::Activity;
+use crate::parallel::{jobs, refuse_jobs};
 use crate::plan::{PreparedTest, prepare_from};
 use crate::run::{
     FailureKind, attempt, examine, expected_failure_kinds, failure_kinds, timed_failures,
 };
-use crate::settings::Settings;
+use crate::settings::{BatchSettings, Settings};
 use crate::store::bundle::BUNDLE_FILE;
 use crate::store::find_run;
 use crate::store::stored::StoredRun;
@@ -46,8 +48,9 @@ use script::ScriptPasses;
 const SIMULATED_BUDGET: Duration = Duration::from_secs(60);
 const LIVE_BUDGET: Duration = Duration::from_secs(600);
 
-/// Shrinks the run with this name or folder. `settings` give the system's folder or program, and
-/// the machines. Tries no further candidate after `budget`, whose default depends on the cluster.
+/// Shrinks the run with this name or folder. `settings` give the system's folder or program, the
+/// machines, and the number of live runs at a time. Tries no further candidate after `budget`, whose
+/// default depends on the cluster.
 ///
 /// # Errors
 /// If the run does not exist, was modified, or does not fail again.
@@ -81,7 +84,9 @@ pub(crate) fn shrink_run(
     }
     let stored = StoredRun { folder, trial };
     let Settings { system, maelstrom, sites, origins, .. } = settings.clone();
-    let settings = Settings { system, maelstrom, sites, origins, ..Settings::default() };
+    jobs(settings.batch.jobs)?;
+    let batch = BatchSettings { jobs: settings.batch.jobs, ..BatchSettings::default() };
+    let settings = Settings { system, maelstrom, sites, batch, origins, ..Settings::default() };
     let budget = Budget::begin(context, budget)?;
     let reduced = match abilities(&stored.trial.plan.cluster).repeats_exactly {
         true => simulated(context, &stored, kind, budget),
@@ -116,21 +121,19 @@ fn simulated(
         Simulations::new(prepared, Effort::new(budget, target.clone()), examined.events);
     let passes = ScriptPasses::new(&mut oracle, &examined);
     context.say(format!("{} fails: {target}; shrinking", stored.folder.id()));
-    let before = if let Some(mut passes) = passes {
+    let (before, smallest) = if let Some(mut passes) = passes {
         let before = passes.plan.clone();
         passes.shrink();
-        let smallest = passes.plan;
-        oracle.prepared.set_run_plan(&smallest);
-        before
+        (before, passes.plan)
     } else {
         let at = examined.fails_as(target).flatten();
         let failed = FailedRun::new(at, &examined.record, &examined.phases);
-        let smallest = schedule::shrink(&mut oracle, &original, &failed);
-        oracle.prepared.set_run_plan(smallest.as_ref().map_or(&original, |it| &it.candidate));
-        original
+        let smallest = schedule::shrink_simulated(&mut oracle, &original, &failed);
+        (original, smallest)
     };
-    context.observer.activity(Activity::Ended);
     let stopped = oracle.is_over().then(|| oracle.effort.budget.why_over());
+    oracle.settle_on(smallest);
+    context.observer.activity(Activity::Ended);
     let fresh = oracle.count_with_other_seeds();
     let mut run = attempt(oracle.prepared, None)?;
     if let Some(failure) = run.failure.take() {
@@ -153,7 +156,9 @@ fn live(
     budget: Budget,
 ) -> Result<Reduced, Failure> {
     nothing_to_shrink(stored, context).map_or(Ok(()), Err)?;
-    let original = original_test(context, settings.clone(), stored)?.run_plan();
+    let prepared = original_test(context, settings.clone(), stored)?;
+    refuse_jobs(&settings, &prepared)?;
+    let original = prepared.run_plan();
     let (record, id) = (stored.record(context)?, stored.folder.id());
     let (failed, target) = timed_failures(&stored.trial)
         .into_iter()
@@ -161,10 +166,9 @@ fn live(
         .find_map(|(it, _)| Some((failure_in(&stored.trial, &record, &it)?, it)))
         .ok_or_else(|| usage(format!("{id} has no such violation"), "see its report"))?;
     context.say(format!("{id} fails: {target}; shrinking"));
-    let mut oracle = LiveRuns::new(context, settings, Effort::new(budget, target));
-    let smallest = schedule::shrink(&mut oracle, &original, &failed);
-    let run = oracle.finish(smallest.as_ref().map(|it| &it.candidate));
-    let LiveRuns { effort, fatal, .. } = oracle;
+    let mut oracle = LiveRuns::new(context, settings, &prepared, Effort::new(budget, target))?;
+    let smallest = schedule::shrink_live(&mut oracle, &original, &failed);
+    let (run, fatal, effort) = oracle.finish(smallest.as_ref().map(|it| &it.candidate));
     let Some((smallest, run)) = smallest.zip(run) else {
         let message = format!("{id} did not fail in the same way again in {} runs", effort.runs);
         let help = "the violation stands, but it is rare; raise --time-limit";

@@ -13,7 +13,7 @@ pub use crate::input::{Pipes, read_text};
 pub use crate::known::{KnownEntry, KnownFindings};
 pub use crate::observer::interrupts::InterruptCounter;
 pub use crate::plan::{
-    PreparedTest, isolation_levels, prepare, served_by, spec, spec_for_any_folder,
+    NeededSystem, PreparedTest, isolation_levels, prepare, served_by, spec, spec_for_any_folder,
 };
 pub use crate::regression::{Retested, run_regression};
 #[cfg(feature = "schema")]

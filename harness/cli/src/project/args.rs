@@ -20,3 +20,10 @@ pub(crate) struct ProjectArgs {
     #[arg(long, value_name = "KEYS", value_delimiter = ',')]
     pub unset: Vec<String>,
 }
+
+impl ProjectArgs {
+    /// Whether a flag names the file or a profile.
+    pub(super) const fn is_named(&self) -> bool {
+        self.profile.is_some() || self.project.is_some()
+    }
+}

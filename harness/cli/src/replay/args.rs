@@ -3,6 +3,7 @@
 use clap::{Args, ValueEnum};
 
 use crate::args::SiteArgs;
+use crate::project::ProjectArgs;
 
 /// Flags of `replay`.
 #[derive(Debug, Args)]
@@ -36,9 +37,15 @@ pub(crate) struct ReplayArgs {
     /// Number of runs on a live cluster [default: 20]
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     pub times: Option<i64>,
+    /// Number of live runs at a time [default: as many as the machine bears]
+    #[arg(long, value_name = "N", allow_negative_numbers = true)]
+    pub jobs: Option<i64>,
     /// Fault targets: `meant`, resolved again, or `resolved`, as in the run [default: meant]
     #[arg(long, value_enum, value_name = "meant|resolved", hide_possible_values = true)]
     pub targets: Option<TargetsOf>,
+    /// Flags for the project file, which gives only the system's folder or program.
+    #[command(flatten, next_help_heading = "Project file")]
+    pub project: ProjectArgs,
     /// Flags that name other machines.
     #[command(flatten, next_help_heading = "Other machines")]
     pub sites: SiteArgs,

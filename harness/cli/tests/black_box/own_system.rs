@@ -53,6 +53,9 @@ fn slow_test_a_new_system_runs_and_its_weak_option_is_found() {
         .prints("give its folder again with --system FOLDER");
     let without_time = ["shrink", "--system", &folder, "--time-limit", "1ns"];
     tribunal.call(&without_time).exits(2).prints("did not fail in the same way again");
+    let project = tribunal.file("toy.toml", "[profile.default]\nsystem = './toy'");
+    let by_project = ["shrink", "--project", project.to_str().unwrap(), "--time-limit", "1ns"];
+    tribunal.call(&by_project).exits(2).prints("did not fail in the same way again");
     let again = ["run", "--plan", "latest"];
     tribunal.call(&again).exits(64).prints("give its folder again with --system FOLDER");
     replace(&folder, "client.py", "\"\"\"Client for", "\"\"\"The client for");

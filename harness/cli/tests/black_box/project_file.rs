@@ -131,6 +131,25 @@ fn long_test_stored_plans_replay_shrink_and_demo_ignore_the_file() {
 }
 
 #[test]
+fn a_stored_plan_takes_only_its_own_folder_from_the_file() {
+    let project = Project::new("[profile.default]\nsystem = './below/toy'\nrate = 77");
+    project.call("new system toy").exits(0);
+    let plan = project.call("run --rate 55 --dry-run --format json").exits(0).stdout;
+    project.tribunal.file("stored.json", &plan);
+    let again = "run --plan ../stored.json --dry-run --format json";
+    let repeated = project.call(again).exits(0);
+    assert_eq!(repeated.stdout, plan);
+    repeated.prints("system from ../tribunal.toml");
+    project.call(&format!("{again} --no-project")).exits(64).prints("give its folder again");
+    project.call("new system other").exits(0);
+    for (system, name) in [("./below/other", "other"), ("raft", "raft")] {
+        project.tribunal.file("tribunal.toml", &format!("[profile.default]\nsystem = '{system}'"));
+        project.call(again).exits(64).prints(&format!("'toy', but the project file names {name}"));
+        project.call(&format!("{again} --system ./toy")).exits(0);
+    }
+}
+
+#[test]
 fn a_flag_names_another_file_or_none() {
     let project = Project::new(FILE);
     project.tribunal.file("other.toml", "[profile.default]\nnodes = 7");

@@ -154,7 +154,7 @@ fn slow_test_shrunk_runs_fail_in_the_same_way() {
 
 /// Shrinks the latest run until these words are printed. Returns all progress.
 fn interrupt_at(tribunal: &Tribunal, words: &str) -> String {
-    let mut command = tribunal.command(&["shrink", "--time-limit", "10m"]);
+    let mut command = tribunal.command(&["shrink", "--time-limit", "10m", "--jobs", "1"]);
     let mut child =
         command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
     let mut stderr = BufReader::new(child.stderr.take().expect("a pipe"));

@@ -174,5 +174,4 @@ fn long_test_a_batch_with_shrink_shows_a_shrunk_example() {
     let link = example.split('"').nth(1).expect("a link");
     assert!(page.with_file_name(link).is_file(), "{link}");
     tribunal.call(&["index"]).exits(0).prints("of 4 runs found a violation").prints("shrunk to ");
-    tribunal.call(&["run", "--runs", "2", "--shrink"]).exits(64).prints("only for simulations");
 }

@@ -44,7 +44,6 @@ impl<'a> PlannedBatch<'a> {
         let series = Series::new(settings, &context.store)?;
         let kept_folders = KeptFolders::new(&settings.batch)?;
         let first = series.prepare(0, context)?;
-        batch_flags::require_simulations(settings, &first)?;
         let runs_in_parallel = runs_in_parallel(settings, &first);
         if !runs_in_parallel {
             series.require_sequential()?;

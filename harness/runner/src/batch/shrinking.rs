@@ -1,8 +1,8 @@
-//! `--shrink`: a shrunk example for each kind of violation in a batch of simulations.
+//! `--shrink`: a shrunk example for each kind of violation in a batch.
 //!
-//! Each example is shrunk by `tribunal shrink` in a process of its own, so that no failure of the
+//! A simulation is shrunk by `tribunal shrink` in a process of its own, so that no failure of the
 //! shrinker can cost the batch its result. A test that the program cannot repeat is shrunk in this
-//! process.
+//! process, and so is a live run, which needs the system and the machines of the batch.
 
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
@@ -14,6 +14,7 @@ use tribunal_engine::RunLog;
 use tribunal_history::{RunLine, Status};
 
 use super::RunningBatch;
+use crate::clusters::abilities;
 use crate::context::Context;
 use crate::observer::interrupts::InterruptCounter;
 use crate::settings::Settings;
@@ -23,6 +24,8 @@ use crate::suggestions::replay_step;
 const EXAMPLES_MAX: usize = 8;
 /// Time limit for shrinking one example.
 const SHRINK_LIMIT: Duration = Duration::from_secs(30);
+/// The same for a live run.
+const LIVE_LIMIT: Duration = Duration::from_secs(180);
 /// Time after which the process is killed. It also simulates the first and the last plan.
 const PROCESS_TIMEOUT: Duration = Duration::from_secs(300);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -42,9 +45,11 @@ impl RunningBatch<'_> {
                 break;
             }
             self.context.say(format!("shrinking seed {}", example.seed));
-            match shrink(self.context, &example.run_id, interrupt_counter) {
+            match shrink(self.context, self.settings, example, interrupt_counter) {
                 Ok(line) => {
-                    next.get_or_insert_with(|| replay_step(&line.run_id, self.context));
+                    if abilities(&line.cluster).repeats_exactly {
+                        next.get_or_insert_with(|| replay_step(&line.run_id, self.context));
+                    }
                     self.list(line);
                 }
                 Err(reason) => {
@@ -64,14 +69,16 @@ impl RunningBatch<'_> {
 /// none.
 fn shrink(
     context: &Context,
-    run_id: &str,
+    settings: &Settings,
+    example: &RunLine,
     interrupt_counter: &InterruptCounter,
 ) -> Result<RunLine, String> {
     let failed = |error: std::io::Error| error.to_string();
-    let store = &context.store;
-    let Some(program) = context.repeating_program() else {
-        let shrunk =
-            crate::shrink::shrink(context, &Settings::default(), run_id, Some(SHRINK_LIMIT));
+    let (store, run_id) = (&context.store, example.run_id.as_str());
+    let is_simulated = abilities(&example.cluster).repeats_exactly;
+    let Some(program) = context.repeating_program().filter(|_| is_simulated) else {
+        let limit = if is_simulated { SHRINK_LIMIT } else { LIVE_LIMIT };
+        let shrunk = crate::shrink::shrink(context, settings, run_id, Some(limit));
         return shrunk.map(|it| it.line).map_err(|failure| failure.message);
     };
     let mut command = program_command(program);

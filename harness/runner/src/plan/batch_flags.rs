@@ -25,24 +25,6 @@ pub(crate) fn refuse_flags(settings: &Settings) -> Result<(), Failure> {
     }
 }
 
-/// Refuses `--shrink` for live runs.
-///
-/// # Errors
-/// If the user gave it, and the runs are not simulations.
-pub(crate) fn require_simulations(
-    settings: &Settings,
-    first: &PreparedTest,
-) -> Result<(), Failure> {
-    if settings.batch.shrink
-        && !settings.origins.has("shrink")
-        && !first.cluster.abilities().repeats_exactly
-    {
-        let help = "use --cluster sim, or leave --shrink out";
-        return Err(usage("--shrink works only for simulations", help));
-    }
-    Ok(())
-}
-
 /// Note that names the thresholds of a batch, since runs that meet them leave no report. Empty
 /// without thresholds.
 pub(crate) fn thresholds_note(first: &PreparedTest) -> Vec<String> {

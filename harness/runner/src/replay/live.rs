@@ -15,6 +15,7 @@ use crate::environment;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
+use crate::parallel::{Pool, refuse_jobs};
 use crate::plan::PreparedTest;
 use crate::replay::ReplaySettings;
 use crate::run::{FailureKind, FinishedRun, attempt, failure_kinds, run_log};
@@ -38,6 +39,9 @@ pub(super) fn play(
     times: u64,
 ) -> Result<Replayed, Failure> {
     let (prepared, left_out) = plan_for_cluster(context, settings, stored, cluster)?;
+    let batch = BatchSettings { jobs: settings.jobs, ..BatchSettings::default() };
+    refuse_jobs(&Settings { batch, ..Settings::default() }, &prepared)?;
+    let pool = Pool::new(settings.jobs, &prepared)?;
     environment::require_room(&context.store, 0)?;
     let interrupt_counter = context.count_interrupts()?;
     let recorded_failures = failure_kinds(&stored.trial);
@@ -59,7 +63,7 @@ pub(super) fn play(
     // Each run makes itself the store's `latest`, but most of them are removed afterwards. So
     // restore this link at the end.
     let latest = RunFolder::find(&context.store, "latest");
-    let fatal = replay_run.run_all(&prepared, &interrupt_counter);
+    let fatal = replay_run.run_all(pool, &prepared, &interrupt_counter);
     if let Some(error) = latest.ok().and_then(|latest| latest.make_latest(&context.store).err()) {
         context.say(format!("warning: {error}"));
     }
@@ -152,29 +156,39 @@ struct RunningReplay<'a> {
 }
 
 impl RunningReplay<'_> {
-    /// Performs the runs one after the other. Returns the error that ended the replay, if there was
-    /// one.
+    /// Performs the runs. Returns the error that ended the replay, if there was one.
     fn run_all(
         &mut self,
+        mut pool: Pool<()>,
         prepared: &PreparedTest,
         interrupt_counter: &InterruptCounter,
     ) -> Option<Failure> {
-        for number in 1..=self.times {
-            if interrupt_counter.is_interrupted() {
-                return None;
+        let (mut started, mut ended, mut fatal) = (0, 0, None);
+        loop {
+            while fatal.is_none()
+                && started < self.times
+                && !interrupt_counter.is_interrupted()
+                && pool.has_room()
+            {
+                started += 1;
+                let position =
+                    BatchPosition { number: started, of: self.times, failed: self.tally.failed() };
+                pool.start((), prepared.clone(), move |it| attempt(it, Some(position)));
             }
-            let position = BatchPosition { number, of: self.times, failed: self.tally.failed() };
-            let done = match attempt(prepared.clone(), Some(position)) {
-                Ok(done) => done,
-                Err(failure) => return Some(failure),
-            };
-            self.store_run(number, &done);
-            // End the replay, because a problem of the machine would affect the next run as well.
-            if let Some(failure) = done.failure.filter(|it| it.status == Status::Environment) {
-                return Some(failure);
+            if pool.is_idle() {
+                return fatal;
+            }
+            match pool.wait().map(|it| it.result) {
+                None => {}
+                Some(Err(failure)) => fatal = fatal.or(Some(failure)),
+                Some(Ok(done)) => {
+                    ended += 1;
+                    self.store_run(ended, &done);
+                    // A problem of the machine would affect the next run as well.
+                    fatal = fatal.or(done.failure.filter(|it| it.status == Status::Environment));
+                }
             }
         }
-        None
     }
 
     /// Counts a run, stores its log line, and keeps its folder if the run failed.

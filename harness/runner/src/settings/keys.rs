@@ -216,7 +216,7 @@ pub(super) static KEYS: [Key; 46] = [
         .help("Number of folders of failed runs to keep, the most severe first")
         .default("20"),
     of_result("shrink", Kind::Switch, |it| Field::Switch(&mut it.batch.shrink))
-        .help("Shrink one simulation for each kind of violation, and show it on the page"),
+        .help("Shrink one run for each kind of violation, and show it on the page"),
 ];
 
 /// Other names of keys, which are those of campaign files.

@@ -8,24 +8,35 @@ pub(super) use simulations::Simulations;
 
 use std::collections::BTreeMap;
 
-use tribunal_history::{FaultId, FaultRecord, Nanos, Phase, PhaseSpan, Record, RunPlan};
+use tribunal_history::{
+    FaultId, FaultRecord, Finding, Nanos, NodeEvent, NodeId, NodeState, Phase, PhaseSpan, Record,
+    RunPlan, WitnessRole,
+};
 
 use super::budget::Budget;
 use crate::run::FailureKind;
 
-/// Performs candidates.
+/// Ticket of a run that has ended, with `None` unless it failed in the same way.
+pub(super) type Answer = (u64, Option<FailedRun>);
+
+/// Performs live candidates, several at a time.
 pub(super) trait Oracle {
-    /// Performs one run; `None` unless it fails in the same way.
+    /// Whether another run may start now. Always true if none is awaited.
+    fn has_room(&mut self) -> bool;
+
+    fn start(&mut self, ticket: u64, candidate: &RunPlan);
+
+    /// The next run that ends; `None` after a short time without one.
     ///
     /// # Errors
     /// If no further run can be made.
-    fn run(&mut self, candidate: &RunPlan) -> Result<Option<FailedRun>, Stopped>;
+    fn wait(&mut self) -> Result<Option<Answer>, Stopped>;
 
-    /// Learns that a candidate will not be the result.
-    fn forget(&mut self, _: &RunPlan) {}
+    /// Ends a run without an answer, unless it has ended.
+    fn cancel(&mut self, ticket: u64);
 
-    /// Whether a candidate has the same result in every run.
-    fn is_exact(&self) -> bool;
+    /// Learns which candidates may still become the result.
+    fn keep_examples(&mut self, is_kept: &dyn Fn(&RunPlan) -> bool);
 
     /// See [`Budget::spent`].
     fn spent(&self) -> f64;
@@ -35,24 +46,55 @@ pub(super) trait Oracle {
 pub(super) struct Stopped;
 
 /// Times and targets of a run that failed.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct FailedRun {
     /// Time of the failure since the start of the load.
     pub(super) at: Option<Nanos>,
     /// Installed faults, each with its start since the start of the load, in this order.
     pub(super) faults: Vec<(Nanos, FaultRecord)>,
+    /// Times of the operations of the counterexample, since the start of the load.
+    pub(super) moments: Vec<Nanos>,
+    /// Nodes that gave an illegal answer, or crashed.
+    pub(super) accused: Vec<NodeId>,
+}
+
+fn load_start(phases: &[PhaseSpan]) -> Nanos {
+    phases.iter().find(|span| span.phase == Phase::Load).map_or(Nanos::ZERO, |span| span.began)
 }
 
 impl FailedRun {
     pub(super) fn new(at: Option<Nanos>, record: &Record, phases: &[PhaseSpan]) -> FailedRun {
-        let load = phases.iter().find(|span| span.phase == Phase::Load);
-        let load = load.map_or(Nanos::ZERO, |span| span.began);
+        let load = load_start(phases);
         let mut faults: Vec<(Nanos, FaultRecord)> = Vec::new();
         for fault in &record.faults {
             let Some(start) = fault.installed.map(|at| at.since(load)) else { continue };
             faults.insert(faults.partition_point(|it| it.0 <= start), (start, fault.clone()));
         }
-        FailedRun { at, faults }
+        FailedRun { at, faults, ..FailedRun::default() }
+    }
+
+    /// As [`FailedRun::new`], with the times and the nodes of a violation.
+    pub(super) fn of(finding: &Finding, record: &Record, phases: &[PhaseSpan]) -> FailedRun {
+        let (load, history) = (load_start(phases), &record.history);
+        let mut failed = FailedRun::new(finding.at.map(|at| at.since(load)), record, phases);
+        for operation in finding.witness.iter().flat_map(|it| &it.operations) {
+            failed.moments.push(operation.completed.unwrap_or(operation.invoked).since(load));
+            if operation.role == WitnessRole::Refused {
+                let answering = history.position_of(operation.index).and_then(|invoked| {
+                    let mut later = history.events().iter().zip(0..).skip(invoked as usize + 1);
+                    history.answered_by(later.find(|(it, _)| it.process == operation.process)?.1)
+                });
+                failed.accused.extend(answering.or(operation.node));
+            }
+        }
+        for event in &record.node_events {
+            if let NodeEvent::State { time, node, state: NodeState::Down, asked: false, .. } = event
+                && finding.at == Some(*time)
+            {
+                failed.accused.push(*node);
+            }
+        }
+        failed
     }
 
     /// Start and record of a fault, if it was installed.

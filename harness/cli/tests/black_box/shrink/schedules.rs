@@ -90,9 +90,21 @@ fn a_run_with_triggers_is_repeated_shrunk_and_retested() {
 }
 
 #[test]
-#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn long_test_an_interrupted_live_shrink_keeps_only_its_best_run() {
+fn the_faults_of_a_shrunk_simulation_count_from_one() {
     let tribunal = Tribunal::new();
+    let schedule = r#"{"tribunal_schedule": 1, "faults": [{"id": 33, "family": "client",
+        "kind": "lose-reply", "targets": "all", "at": "500ms", "lasts": "1s"}]}"#;
+    let run = "run --cluster sim --nodes 3 --seed 1 --workload counter --bug session.none";
+    piped(&tribunal, schedule, &format!("{run} --time-limit 2s --schedule /dev/stdin")).exits(1);
+    call(&tribunal, "shrink --time-limit 1ns").exits(1).prints("fault 1: lost replies");
+    call(&tribunal, "replay").exits(0).prints("the same bytes");
+    for command in ["shrink --jobs 0", "replay --jobs -1"] {
+        call(&tribunal, command).exits(64).prints("is out of range");
+    }
+}
+
+/// Command of a live run that needs only the second of its two faults.
+fn live_run(tribunal: &Tribunal) -> String {
     let schedule = tribunal.file(
         "faults.json",
         r#"{"tribunal_schedule": 1, "faults": [
@@ -101,7 +113,26 @@ fn long_test_an_interrupted_live_shrink_keeps_only_its_best_run() {
    "at": "500ms", "lasts": "1s"}]}"#,
     );
     let run = "run --nodes 3 --seed 1 --workload counter --bug session.none --time-limit 2s";
-    call(&tribunal, &format!("{run} --schedule {}", schedule.display())).exits(1);
+    format!("{run} --schedule {}", schedule.display())
+}
+
+#[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn long_test_a_live_batch_is_shrunk_and_replayed_in_parallel() {
+    let tribunal = Tribunal::new();
+    let batch = format!("{} --rate 40 --runs 1 --shrink --jobs 3", live_run(&tribunal));
+    call(&tribunal, &batch).exits(1).prints("shrunk to ");
+    let faults = &json(&tribunal.store().join("latest/schedule.json"))["faults"];
+    assert!(faults[0]["id"] == 1 && faults[0]["kind"] == "lose-reply", "{faults}");
+    assert_eq!(std::fs::read_dir(tribunal.store().join("runs")).unwrap().count(), 2);
+    call(&tribunal, "replay --times 5 --jobs 3").exits(0).prints(": 5 runs in ");
+}
+
+#[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn long_test_an_interrupted_live_shrink_keeps_only_its_best_run() {
+    let tribunal = Tribunal::new();
+    call(&tribunal, &live_run(&tribunal)).exits(1);
     let printed = interrupt_at(&tribunal, "   fails\n");
     assert!(printed.contains("faults 2 → 1"), "{printed}");
     let small = json(&tribunal.store().join("latest/run.json"));

@@ -1,27 +1,36 @@
 //! Oracle that runs candidates on a live cluster.
 
 use tribunal_engine::RunFolder;
-use tribunal_history::{Record, RunPlan, Status, Trial, Verdict};
+use tribunal_history::{Nanos, Record, RunPlan, Status, Trial, Verdict};
 
-use super::{Effort, FailedRun, Oracle, Stopped};
+use super::{Answer, Effort, FailedRun, Oracle, Stopped};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
-use crate::plan::prepare_from;
-use crate::run::{FailureKind, FinishedRun, reproduce, timed_failures};
+use crate::parallel::{Ended, Pool};
+use crate::plan::{PreparedTest, prepare_from};
+use crate::run::{
+    FailureKind, FinishedRun, expected_failure_kinds, failure_kinds, reproduce, timed_failures,
+};
 use crate::settings::Settings;
 use crate::store::discard;
 
 /// Number of harness errors in a row that ends shrinking.
 const ERRORS_MAX: u32 = 3;
 
-/// Runs candidates one after the other, and removes their folders.
+/// Runs candidates side by side, and removes their folders.
 pub(in crate::shrink) struct LiveRuns<'a> {
     context: &'a Context,
     settings: Settings,
-    pub effort: Effort,
+    /// Each run has its ticket and its candidate.
+    pool: Pool<(u64, RunPlan)>,
+    /// Tickets of candidates that the system cannot run, which therefore do not fail.
+    refused: Vec<u64>,
+    /// Number of harness errors since the last run with a result.
+    errors: u32,
+    effort: Effort,
     /// Error that ended the runs.
-    pub fatal: Option<Failure>,
+    fatal: Option<Failure>,
     /// The last failed run of each candidate. One of them becomes the result.
     examples: Vec<(RunPlan, FinishedRun)>,
     failed: u64,
@@ -40,35 +49,58 @@ pub(in crate::shrink) fn failure_in(
         (kind.is_expected, &kind.checker) == (target.is_expected, &target.checker)
             && (kind.anomaly == target.anomaly || kind.checker == "linearizable")
     };
-    let (_, at) = timed_failures(trial).into_iter().find(|(kind, _)| is_same(kind))?;
+    let kinds = failure_kinds(trial).into_iter().chain(expected_failure_kinds(trial));
+    let same = trial.violations().zip(kinds).filter(|(_, kind)| is_same(kind));
+    let (first, _) = same.min_by_key(|(finding, _)| finding.at.unwrap_or(Nanos::MAX))?;
     // A violation under faults outside the claim proves nothing.
     let counts = target.is_expected || trial.verdict == Verdict::Invalid;
-    counts.then(|| FailedRun::new(at, record, &trial.phases))
+    counts.then(|| FailedRun::of(first, record, &trial.phases))
 }
 
 impl<'a> LiveRuns<'a> {
+    /// # Errors
+    /// As [`Pool::new`].
     pub(in crate::shrink) fn new(
         context: &'a Context,
         settings: Settings,
+        original: &PreparedTest,
         effort: Effort,
-    ) -> LiveRuns<'a> {
+    ) -> Result<LiveRuns<'a>, Failure> {
+        let pool = Pool::new(settings.batch.jobs, original)?;
         // The whole folder of a passed run is removed, so its data needs no note.
         let keep_data = Some("all".to_owned());
         let settings = Settings { stop_on_violation: true, keep_data, ..settings };
         let latest = RunFolder::find(&context.store, "latest").ok();
-        LiveRuns { context, settings, effort, fatal: None, examples: Vec::new(), failed: 0, latest }
+        Ok(LiveRuns {
+            context,
+            settings,
+            pool,
+            refused: Vec::new(),
+            errors: 0,
+            effort,
+            fatal: None,
+            examples: Vec::new(),
+            failed: 0,
+            latest,
+        })
     }
 
-    /// Returns a failed run of the `best` candidate, and removes the folders of all others.
-    pub(in crate::shrink) fn finish(&mut self, best: Option<&RunPlan>) -> Option<FinishedRun> {
+    /// Returns a failed run of the `best` candidate, and the error that ended the runs. Removes the
+    /// folders of all other runs.
+    pub(in crate::shrink) fn finish(
+        mut self,
+        best: Option<&RunPlan>,
+    ) -> (Option<FinishedRun>, Option<Failure>, Effort) {
         let run = best.and_then(|best| self.take_example(best));
+        // A run that has not ended could still make itself `latest`.
+        drop(self.pool);
         for (_, other) in self.examples.drain(..) {
             discard(self.context, &other.trial.run_id);
         }
         if let Some(Err(error)) = self.latest.take().map(|it| it.make_latest(&self.context.store)) {
             self.context.say(format!("warning: {error}"));
         }
-        run
+        (run, self.fatal, self.effort)
     }
 
     fn take_example(&mut self, candidate: &RunPlan) -> Option<FinishedRun> {
@@ -78,20 +110,16 @@ impl<'a> LiveRuns<'a> {
 
     /// # Errors
     /// If the run says nothing about the system.
-    fn attempt(&mut self, candidate: &RunPlan) -> Result<Option<FailedRun>, Failure> {
-        // Claim, proxies and disks depend on the faults, so each candidate is prepared by itself.
-        let prepared = match prepare_from(&self.settings, Some(candidate.clone()), self.context) {
-            Err(refusal) if refusal.status == Status::Usage && self.failed > 0 => return Ok(None),
-            other => other?,
-        };
+    fn judge(
+        &mut self,
+        candidate: &RunPlan,
+        done: FinishedRun,
+    ) -> Result<Option<FailedRun>, Failure> {
         self.effort.runs += 1;
-        let number = self.effort.runs;
-        let position = BatchPosition { number, of: number, failed: self.failed };
-        let done = reproduce(prepared, Some(position), &self.settings)?;
         if let Some(failed) = failure_in(&done.trial, &done.record, &self.effort.target) {
             self.announce(candidate, "fails");
             self.failed += 1;
-            self.forget(candidate);
+            self.keep_examples(&|other| other != candidate);
             self.examples.push((candidate.clone(), done));
             return Ok(Some(failed));
         }
@@ -125,30 +153,62 @@ impl<'a> LiveRuns<'a> {
 }
 
 impl Oracle for LiveRuns<'_> {
-    fn run(&mut self, candidate: &RunPlan) -> Result<Option<FailedRun>, Stopped> {
-        let mut errors = 0;
-        while self.fatal.is_none() && !self.effort.budget.is_over() {
-            match self.attempt(candidate) {
-                Ok(result) => return Ok(result),
-                Err(_) if self.effort.budget.is_interrupted() => {}
-                Err(failure) if failure.status == Status::Harness && errors + 1 < ERRORS_MAX => {
-                    self.announce(candidate, &format!("harness error: {}", failure.message));
-                    errors += 1;
-                }
-                Err(failure) => self.fatal = Some(failure),
-            }
-        }
-        Err(Stopped)
+    fn has_room(&mut self) -> bool {
+        self.fatal.is_none() && self.refused.is_empty() && self.pool.has_room()
     }
 
-    fn forget(&mut self, candidate: &RunPlan) {
-        if let Some(example) = self.take_example(candidate) {
+    fn start(&mut self, ticket: u64, candidate: &RunPlan) {
+        // Claim, proxies and disks depend on the faults, so each candidate is prepared by itself.
+        match prepare_from(&self.settings, Some(candidate.clone()), self.context) {
+            Ok(prepared) => {
+                let position = BatchPosition { number: ticket, of: ticket, failed: self.failed };
+                let settings = self.settings.clone();
+                let perform = move |prepared| reproduce(prepared, Some(position), &settings);
+                self.pool.start((ticket, candidate.clone()), prepared, perform);
+            }
+            Err(refusal) if refusal.status == Status::Usage => self.refused.push(ticket),
+            Err(failure) => self.fatal = Some(failure),
+        }
+    }
+
+    fn wait(&mut self) -> Result<Option<Answer>, Stopped> {
+        if self.fatal.is_some() || self.effort.budget.is_interrupted() {
+            return Err(Stopped);
+        }
+        if let Some(ticket) = self.refused.pop() {
+            return Ok(Some((ticket, None)));
+        }
+        let Some(Ended { tag: (ticket, candidate), result }) = self.pool.wait() else {
+            return Ok(None);
+        };
+        match result.and_then(|done| self.judge(&candidate, done)) {
+            Ok(failed) => {
+                self.errors = 0;
+                return Ok(Some((ticket, failed)));
+            }
+            Err(_) if self.effort.budget.is_interrupted() => {}
+            Err(failure) if failure.status == Status::Harness && self.errors + 1 < ERRORS_MAX => {
+                self.announce(&candidate, &format!("harness error: {}", failure.message));
+                self.errors += 1;
+                if self.effort.budget.is_over() {
+                    return Err(Stopped);
+                }
+                self.start(ticket, &candidate);
+            }
+            Err(failure) => self.fatal = Some(failure),
+        }
+        Ok(None)
+    }
+
+    fn cancel(&mut self, ticket: u64) {
+        self.refused.retain(|other| *other != ticket);
+        self.pool.cancel(|(other, _)| *other == ticket);
+    }
+
+    fn keep_examples(&mut self, is_kept: &dyn Fn(&RunPlan) -> bool) {
+        for (_, example) in self.examples.extract_if(.., |(candidate, _)| !is_kept(candidate)) {
             discard(self.context, &example.trial.run_id);
         }
-    }
-
-    fn is_exact(&self) -> bool {
-        false
     }
 
     fn spent(&self) -> f64 {

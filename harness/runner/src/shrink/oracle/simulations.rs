@@ -2,17 +2,20 @@
 
 use tribunal_history::{Nanos, RunPlan};
 
-use super::{Count, Effort, FailedRun, Oracle, Stopped};
+use super::{Count, Effort, FailedRun};
 use crate::observer::Activity;
 use crate::plan::PreparedTest;
 use crate::regression::seed_of_run;
 use crate::run::{Examined, examine};
+use crate::shrink::numbering::renumbered;
 
 /// Largest number of other seeds for the rate of the result, and of their events together.
 const RATE_SEEDS_MAX: u64 = 100;
 const RATE_EVENTS_MAX: u64 = 200_000;
 /// Share of the budget after which no further seed is tried.
 const RATE_SPENT_MAX: f64 = 1.1;
+/// Number of further seeds for a plan that new numbers of its faults keep from failing.
+const NUMBERING_SEEDS: u64 = 12;
 
 /// Simulates and checks candidates.
 pub(in crate::shrink) struct Simulations {
@@ -83,23 +86,33 @@ impl Simulations {
         }
         count
     }
-}
 
-impl Oracle for Simulations {
-    fn run(&mut self, candidate: &RunPlan) -> Result<Option<FailedRun>, Stopped> {
-        if self.is_over() {
-            return Err(Stopped);
+    /// The candidate with the first of this many seeds that fails in time. Its own is the first.
+    pub(in crate::shrink) fn try_seeds(
+        &mut self,
+        mut candidate: RunPlan,
+        seeds: u64,
+    ) -> Option<(RunPlan, FailedRun)> {
+        for _ in 0..seeds {
+            if self.is_over() {
+                break;
+            }
+            if let Some(Examined { record, phases, .. }) = self.simulate(&candidate) {
+                self.show_progress(record.history.len() / 2, &candidate);
+                return Some((candidate, FailedRun::new(self.failed_at, &record, &phases)));
+            }
+            candidate.settings.seed = candidate.settings.seed.child("shrink");
         }
-        let Some(examined) = self.simulate(candidate) else { return Ok(None) };
-        self.show_progress(examined.record.history.len() / 2, candidate);
-        Ok(Some(FailedRun::new(self.failed_at, &examined.record, &examined.phases)))
+        None
     }
 
-    fn is_exact(&self) -> bool {
-        true
-    }
-
-    fn spent(&self) -> f64 {
-        self.effort.budget.spent()
+    /// Prepares the result: this plan, with its faults numbered from 1 if it then still fails.
+    pub(in crate::shrink) fn settle_on(&mut self, smallest: RunPlan) {
+        let mut plan = renumbered(&smallest);
+        if plan != smallest && self.simulate(&plan).is_none() {
+            plan.settings.seed = plan.settings.seed.child("numbering");
+            plan = self.try_seeds(plan, NUMBERING_SEEDS).map_or(smallest, |(plan, _)| plan);
+        }
+        self.prepared.set_run_plan(&plan);
     }
 }

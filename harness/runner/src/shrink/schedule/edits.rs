@@ -12,9 +12,11 @@ use crate::shrink::roles::Hit;
 pub(super) const GAP: Nanos = Nanos::from_secs(2);
 /// Smallest saving of time that is worth a run.
 const SAVING_MIN: Nanos = Nanos::from_secs(1);
+/// Longest time for which a guess waits for a heal.
+const HEAL_WAIT: Nanos = Nanos::from_secs(10);
 
 /// Faults of this duration are the background of others, and are shortened with their gaps.
-const BACKGROUND: Nanos = Nanos::from_secs(30);
+pub(super) const BACKGROUND: Nanos = Nanos::from_secs(30);
 
 /// The next whole tenth of a second.
 pub(super) const fn rounded_up(time: Nanos) -> Nanos {
@@ -131,6 +133,15 @@ pub(super) fn last_heal(plan: &RunPlan, failed: &FailedRun) -> Nanos {
         .iter()
         .filter_map(|fault| Some(start_time(fault, failed)? + fault.lasts.unwrap_or_default()));
     ends.max().unwrap_or_default()
+}
+
+/// Ends the load after this time, after the start of the last fault, and after the heals that
+/// follow soon. A fault that lasts for the whole run must not keep the load going.
+pub(super) fn end_soon_after(plan: &mut RunPlan, time: Nanos, failed: &FailedRun) {
+    let faults = || plan.faults.iter().filter_map(|it| failed.fault(it.id));
+    let time = faults().map(|(start, _)| *start).fold(time, Nanos::max);
+    let end = faults().map(end_of).filter(|end| *end <= time + HEAL_WAIT).fold(time, Nanos::max);
+    end_after(plan, end);
 }
 
 /// Ends the load, and the faults that are then in force, a [`GAP`] after this time.

@@ -18,7 +18,7 @@ const RUNS_MAX: u64 = 12;
 const RATE_MAX: f64 = 0.75;
 
 /// Rate of failure of the accepted candidates together.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct ExpectedRate(Count);
 
 impl ExpectedRate {
@@ -32,14 +32,26 @@ impl ExpectedRate {
         (self.0.failed as f64 / (self.0.tried + 1) as f64).min(RATE_MAX)
     }
 
-    /// Whether a candidate with these runs is accepted; `None` if it needs another run.
-    pub(super) fn accepts(&self, Count { failed, tried }: Count, is_removal: bool) -> Option<bool> {
+    fn odds(&self, Count { failed, tried }: Count) -> f64 {
         let of_pass = (1.0 - self.rate()) / (1.0 - self.rate() / LOSS);
-        let odds = LOSS.powi(failed as i32) * of_pass.powi((tried - failed) as i32);
-        if odds >= if is_removal { ODDS_FOR_REMOVAL } else { ODDS_FOR_OTHERS } {
-            return Some(true);
-        }
-        (odds <= ODDS_FOR_REJECTION || tried >= RUNS_MAX).then_some(false)
+        LOSS.powi(failed as i32) * of_pass.powi((tried - failed) as i32)
+    }
+
+    /// Whether a candidate with these runs is accepted.
+    pub(super) fn accepts(&self, count: Count, is_removal: bool) -> bool {
+        self.odds(count) >= if is_removal { ODDS_FOR_REMOVAL } else { ODDS_FOR_OTHERS }
+    }
+
+    /// Whether a candidate that these runs have not accepted gets no further one.
+    pub(super) fn rejects(&self, count: Count) -> bool {
+        self.odds(count) <= ODDS_FOR_REJECTION || count.tried >= RUNS_MAX
+    }
+
+    /// Number of further passes that reject a candidate; at least 1. More runs at a time would
+    /// mostly be wasted.
+    pub(super) fn passes_to_reject(&self, count: Count) -> u64 {
+        let rejects = |more: &u64| self.rejects(Count { tried: count.tried + more, ..count });
+        (1..RUNS_MAX).find(rejects).unwrap_or(RUNS_MAX)
     }
 
     /// Whether this number of runs has a failure with a probability of 98 %.

@@ -1,12 +1,21 @@
-//! First candidates: guesses from the time of the failure, the smallest first.
+//! First candidates: guesses from the time and the place of the failure, the smallest first.
 
 use tribunal_history::{At, FaultId, Nanos, Place, RunPlan};
 
 use super::edits::{self, GAP, end_of};
+use super::suspects::nearest_first;
 use crate::plan::fix_faults;
 use crate::shrink::oracle::FailedRun;
 
-/// Candidates of a round, counted from 0. One on which several guesses agree gets several runs.
+/// Times without a fault that a guess shortens.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Shortened {
+    None,
+    First,
+    All,
+}
+
+/// Candidates of round 0 or 1. One on which several guesses agree gets several runs.
 pub(super) fn of_round(original: &RunPlan, failed: &FailedRun, round: u64) -> Vec<RunPlan> {
     let mut aimed = original.clone();
     fix_faults(&mut aimed);
@@ -14,48 +23,53 @@ pub(super) fn of_round(original: &RunPlan, failed: &FailedRun, round: u64) -> Ve
     edits::round_times(&mut aimed);
     let all = failed.faults.len();
     let begun = failed.faults.partition_point(|(start, _)| failed.at.is_none_or(|at| *start <= at));
-    let part = |from: usize, to: usize, is_moved: bool| {
+    let part = |kept: &[FaultId], shortened: Shortened| {
         let mut part = aimed.clone();
-        let kept = with_their_causes(original, failed, from, to.min(all));
         edits::keep_faults(&mut part, &|id| kept.contains(&id), failed);
-        if let Some(at) = failed.at {
-            let end = at.max(edits::last_heal(&part, failed));
-            edits::end_after(&mut part, end);
+        // The final reads can show the damage of an early fault at once.
+        let healed = (shortened == Shortened::All && !kept.is_empty())
+            .then(|| edits::last_heal(&part, failed));
+        if let Some(end) = failed.at.into_iter().chain(healed).min() {
+            edits::end_soon_after(&mut part, end, failed);
         }
-        if is_moved {
-            edits::shorten_gaps(&mut part, failed, &|gap, is_first| {
-                if is_first { GAP } else { gap }
-            });
-        }
+        edits::shorten_gaps(&mut part, failed, &|gap, is_first| match (shortened, is_first) {
+            (Shortened::All, _) | (Shortened::First, true) => GAP,
+            _ => gap,
+        });
         part
     };
+    let between = |from: usize, to: usize| {
+        let ids: Vec<_> =
+            failed.faults[from..to.min(all)].iter().map(|(_, it)| it.planned.id).collect();
+        with_their_causes(original, failed, &ids)
+    };
+    let suspects = nearest_first(failed, original.settings.nodes);
+    let nearest = |count: usize| &suspects[..count.min(all)];
     // The time of a lost write is before the fault that loses it, so later faults get a turn too.
-    match round % 2 {
+    match round {
         0 => vec![
-            part(begun.saturating_sub(1), begun, true),
-            part(begun.saturating_sub(3), begun, true),
-            part(0, begun, false),
-            part(0, all, false),
+            part(&with_their_causes(original, failed, nearest(1)), Shortened::First),
+            part(nearest(2), Shortened::All),
+            part(&between(begun.saturating_sub(3), begun), Shortened::First),
+            part(&between(0, begun), Shortened::None),
+            part(&between(0, all), Shortened::None),
         ],
         _ => vec![
-            part(begun.saturating_sub(1), begun, true),
-            part(begun.saturating_sub(2), begun + 1, true),
-            part(0, begun, false),
+            part(&with_their_causes(original, failed, nearest(4)), Shortened::All),
+            part(&between(begun.saturating_sub(1), begun), Shortened::First),
+            part(&between(begun.saturating_sub(2), begun + 1), Shortened::First),
+            part(&between(0, begun), Shortened::None),
             original.clone(),
         ],
     }
 }
 
-/// Installed faults at these positions, with those that were in force when the first began, and
-/// those that any of them refers to.
-fn with_their_causes(
-    original: &RunPlan,
-    failed: &FailedRun,
-    from: usize,
-    to: usize,
-) -> Vec<FaultId> {
-    let first = failed.faults.get(from).map_or(Nanos::MAX, |(start, _)| *start);
-    let in_force = failed.faults[..to].iter().filter(|it| end_of(it) >= first);
+/// These installed faults, with those that were in force when one of them began, and those that any
+/// of them refers to.
+fn with_their_causes(original: &RunPlan, failed: &FailedRun, ids: &[FaultId]) -> Vec<FaultId> {
+    let starts: Vec<Nanos> = ids.iter().filter_map(|id| Some(failed.fault(*id)?.0)).collect();
+    let in_force =
+        failed.faults.iter().filter(|it| starts.iter().any(|at| (it.0..=end_of(it)).contains(at)));
     let mut kept: Vec<FaultId> = in_force.map(|(_, fault)| fault.planned.id).collect();
     for fault in original.faults.iter().rev() {
         if kept.contains(&fault.id) {

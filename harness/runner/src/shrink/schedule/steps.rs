@@ -3,6 +3,7 @@
 use tribunal_history::{FaultId, Nanos, RunPlan};
 
 use super::edits::{self, GAP, rounded_up};
+use super::suspects::nearest_first;
 use crate::plan::fix_faults;
 use crate::shrink::oracle::FailedRun;
 
@@ -10,6 +11,8 @@ use crate::shrink::oracle::FailedRun;
 const SHORT_FAULT: Nanos = Nanos::from_millis(500);
 /// Number of clients for each key that remains. More would overtax the checkers.
 const CLIENTS_PER_KEY: u32 = 5;
+/// Numbers of the faults nearest to the violation that are tried alone.
+const NEAREST: [usize; 3] = [2, 4, 8];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum ScheduleStep {
@@ -27,6 +30,8 @@ pub(super) enum ScheduleStep {
     HalvedFault(FaultId),
     FewerClients,
     FewerKeys,
+    /// Several steps, of which only the last may move faults.
+    Together(Vec<ScheduleStep>),
 }
 
 /// Steps in order of their expected gain. Some may change nothing.
@@ -35,18 +40,20 @@ pub(super) fn by_gain(candidate: &RunPlan, failed: &FailedRun) -> Vec<ScheduleSt
     let is_idle = |id: &FaultId| {
         failed.fault(*id).is_none_or(|(start, _)| failed.at.is_some_and(|at| at < *start))
     };
-    let mut steps =
-        vec![ScheduleStep::Without(ids.iter().copied().filter(is_idle).collect::<Vec<_>>())];
+    let mut steps = vec![without(ids.iter().copied().filter(is_idle))];
     // A much shorter load makes all later runs cheaper.
-    let shorter = ScheduleStep::EarlierEnd.of(candidate, failed).settings.time_limit;
-    if shorter.times(2) <= candidate.settings.time_limit {
-        steps.push(ScheduleStep::EarlierEnd);
-    }
+    steps.extend([ScheduleStep::EarlierEnd, ScheduleStep::ClosedGaps].into_iter().filter(|step| {
+        step.of(candidate, failed).settings.time_limit.times(2) <= candidate.settings.time_limit
+    }));
+    let (suspects, mut ranked) = (nearest_first(failed, candidate.settings.nodes), ids.clone());
+    ranked.sort_by_cached_key(|id| suspects.iter().position(|it| it == id).unwrap_or(usize::MAX));
+    let kept = NEAREST.into_iter().filter(|count| 2 * count < ids.len());
+    steps.extend(kept.map(|count| without(ranked[count..].iter().copied())));
     // Halves reach "no fault" in few runs; trying that first would mostly waste several.
     let mut size = ids.len().max(2);
     while size > 1 {
         size = size.div_ceil(2);
-        steps.extend(ids.chunks(size).map(|some| ScheduleStep::Without(some.to_vec())));
+        steps.extend(ranked.rchunks(size).map(|some| without(some.iter().copied())));
     }
     steps.extend([ScheduleStep::ClosedGaps, ScheduleStep::EarlierEnd]);
     for step in [ScheduleStep::WithoutOn, ScheduleStep::WithoutUntil, ScheduleStep::HalvedFault] {
@@ -62,13 +69,57 @@ pub(super) fn by_gain(candidate: &RunPlan, failed: &FailedRun) -> Vec<ScheduleSt
     steps
 }
 
+/// The `promising` steps as one: first their removals, then those of the others that are among the
+/// candidate's `steps`.
+pub(super) fn joined(
+    candidate: &RunPlan,
+    steps: &[ScheduleStep],
+    promising: &[&ScheduleStep],
+) -> impl Iterator<Item = ScheduleStep> + use<> {
+    let is_promising = |step: &ScheduleStep| promising.iter().any(|it| it.includes(step));
+    let ids = candidate.faults.iter().map(|it| it.id);
+    let gone: Vec<_> = ids.filter(|id| is_promising(&without([*id]))).collect();
+    let others = steps.iter().filter(|it| !it.is_removal() && is_promising(it)).cloned();
+    let (moving, mut others): (Vec<_>, Vec<_>) =
+        others.partition(|it| matches!(it, ScheduleStep::ClosedGaps | ScheduleStep::HalvedGaps));
+    others.extend(moving.into_iter().next());
+    let removal = (!gone.is_empty()).then(|| without(gone));
+    removal.into_iter().chain((others.len() > 1).then_some(ScheduleStep::Together(others)))
+}
+
+/// The order is fixed, so that equal removals are equal steps.
+fn without(ids: impl IntoIterator<Item = FaultId>) -> ScheduleStep {
+    let mut ids = Vec::from_iter(ids);
+    ids.sort_unstable();
+    ScheduleStep::Without(ids)
+}
+
 impl ScheduleStep {
+    pub(super) const fn is_removal(&self) -> bool {
+        matches!(self, ScheduleStep::Without(_))
+    }
+
+    /// Whether the step deserves another try after a removal, which leaves new idle time.
+    pub(super) const fn removes_idle_time(&self) -> bool {
+        matches!(self, ScheduleStep::EarlierEnd | ScheduleStep::ClosedGaps)
+    }
+
+    /// Whether [`ScheduleStep::of`] gives another plan.
+    pub(super) fn changes(&self, before: &RunPlan, failed: &FailedRun) -> bool {
+        match self {
+            ScheduleStep::Without(ids) => before.faults.iter().any(|it| ids.contains(&it.id)),
+            _ => self.of(before, failed) != *before,
+        }
+    }
+
     /// Whether this step removes at least as much as the other.
     pub(super) fn includes(&self, other: &ScheduleStep) -> bool {
         match (self, other) {
             (ScheduleStep::Without(ids), ScheduleStep::Without(others)) => {
                 !others.is_empty() && others.iter().all(|id| ids.contains(id))
             }
+            (_, ScheduleStep::Together(others)) => others.iter().all(|it| self.includes(it)),
+            (ScheduleStep::Together(steps), _) => steps.contains(other),
             _ => self == other,
         }
     }
@@ -81,6 +132,9 @@ impl ScheduleStep {
         match self {
             ScheduleStep::Without(ids) => {
                 edits::keep_faults(&mut next, &|id| !ids.contains(&id), failed)
+            }
+            ScheduleStep::Together(steps) => {
+                next = steps.iter().fold(next, |plan, step| step.of(&plan, failed));
             }
             ScheduleStep::EarlierEnd => {
                 let healed = Some(edits::last_heal(before, failed)).filter(|at| *at > Nanos::ZERO);

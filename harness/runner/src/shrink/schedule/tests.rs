@@ -6,37 +6,106 @@ use tribunal_history::{
 };
 use tribunal_nemesis::validate;
 
+use super::live_search::Smallest;
+use super::steps::ScheduleStep;
 use super::*;
 use crate::context::Context;
 use crate::plan::prepare;
 use crate::settings::Settings;
+use crate::shrink::numbering::renumbered;
+use crate::shrink::oracle::{Answer, Count, FailedRun, Oracle, Stopped};
 
-/// Oracle whose budget is a number of runs.
+/// Percentage of the runs that fail, by candidate and number of the run.
+type Percent = fn(&RunPlan, u32) -> u64;
+
+/// Oracle in virtual time.
 struct Fake {
-    /// Percentage of the runs that fail, by candidate and number of the run.
-    percent: fn(&RunPlan, u32) -> u64,
+    percent: Percent,
+    /// Duration of a run, by its candidate and its failure.
+    takes: fn(&RunPlan, Option<&FailedRun>) -> Nanos,
+    width: usize,
+    budget: Nanos,
     random: Random,
     runs: u32,
-    budget: u32,
+    now: Nanos,
+    /// Each run with its end.
+    running: Vec<(Nanos, RunPlan, Answer)>,
+    examples: Vec<RunPlan>,
+    /// Time and number of faults of each failure.
+    failures: Vec<(Nanos, usize)>,
+}
+
+impl Fake {
+    /// A run takes 3 s more than its load, which ends at the failure.
+    fn new(seed: u64, width: usize, percent: Percent) -> Fake {
+        Fake {
+            percent,
+            takes: |plan, failed| {
+                let at = failed.and_then(|it| it.at).unwrap_or(Nanos::MAX);
+                at.min(plan.settings.time_limit) + seconds(3)
+            },
+            width,
+            budget: seconds(600),
+            random: Seed(seed).random(),
+            runs: 0,
+            now: Nanos::ZERO,
+            running: Vec::new(),
+            examples: Vec::new(),
+            failures: Vec::new(),
+        }
+    }
+
+    fn shrink(&mut self) -> Option<Smallest> {
+        let mut plan = original();
+        // The name of its process identifies a fault after its number has changed.
+        plan.faults.iter_mut().for_each(|it| it.process = Some(it.id.0.to_string()));
+        let smallest = shrink_live(self, &plan, &run_of(&plan))?;
+        assert!(self.running.is_empty() && self.examples.contains(&smallest.candidate));
+        Some(smallest)
+    }
+
+    /// Time of the first failure with this many faults.
+    fn reached(&self, faults: usize) -> Nanos {
+        self.failures.iter().find(|it| it.1 == faults).map_or(Nanos::MAX, |it| it.0)
+    }
 }
 
 impl Oracle for Fake {
-    fn run(&mut self, candidate: &RunPlan) -> Result<Option<FailedRun>, Stopped> {
-        validate(&candidate.to_released().0.schedule, candidate.settings.nodes).unwrap();
-        if self.runs == self.budget {
-            return Err(Stopped);
-        }
-        self.runs += 1;
-        let fails = self.random.chance((self.percent)(candidate, self.runs), 100);
-        Ok(fails.then(|| run_of(candidate)))
+    fn has_room(&mut self) -> bool {
+        self.running.len() < self.width
     }
 
-    fn is_exact(&self) -> bool {
-        false
+    fn start(&mut self, ticket: u64, candidate: &RunPlan) {
+        validate(&candidate.to_released().0.schedule, candidate.settings.nodes).unwrap();
+        assert!(self.has_room() && self.now < self.budget);
+        self.runs += 1;
+        let fails = self.random.chance((self.percent)(candidate, self.runs), 100);
+        let failed = fails.then(|| run_of(candidate));
+        let end = self.now + (self.takes)(candidate, failed.as_ref());
+        self.running.push((end, candidate.clone(), (ticket, failed)));
+    }
+
+    fn wait(&mut self) -> Result<Option<Answer>, Stopped> {
+        self.running.sort_by_key(|it| it.0);
+        let (end, candidate, answer) = self.running.remove(0);
+        self.now = end;
+        if answer.1.is_some() {
+            self.failures.push((end, candidate.faults.len()));
+            self.examples.push(candidate);
+        }
+        Ok(Some(answer))
+    }
+
+    fn cancel(&mut self, ticket: u64) {
+        self.running.retain(|(.., answer)| answer.0 != ticket);
+    }
+
+    fn keep_examples(&mut self, is_kept: &dyn Fn(&RunPlan) -> bool) {
+        self.examples.retain(is_kept);
     }
 
     fn spent(&self) -> f64 {
-        f64::from(self.runs) / f64::from(self.budget)
+        self.now.0 as f64 / self.budget.0 as f64
     }
 }
 
@@ -47,7 +116,7 @@ const fn seconds(count: u64) -> Nanos {
 /// Run in which every fault hits the leader n2, each event takes a second, and the failure comes
 /// 3 s into fault 7.
 fn run_of(candidate: &RunPlan) -> FailedRun {
-    let mut run = FailedRun { at: None, faults: Vec::new() };
+    let mut run = FailedRun::default();
     let mut roles = Roles::unknown(candidate.settings.nodes);
     (roles.nodes[1].role, roles.nodes[1].up) = (Some(Role::Leader), true);
     for (planned, aim) in candidate.faults.iter().flat_map(FaultSpec::to_released) {
@@ -62,7 +131,8 @@ fn run_of(candidate: &RunPlan) -> FailedRun {
         record.observed = Some(roles.clone());
         run.faults.push((due + seconds(aim.on.is_some().into()), record));
     }
-    FailedRun { at: run.fault(FaultId(7)).map(|it| it.0 + seconds(3)), ..run }
+    let seventh = candidate.faults.iter().find(|it| first_id(it) == 7);
+    FailedRun { at: seventh.and_then(|it| run.fault(it.id)).map(|it| it.0 + seconds(3)), ..run }
 }
 
 /// Ten pauses of 8 s, one every 12 s.
@@ -82,21 +152,112 @@ fn original() -> RunPlan {
 /// Whether the candidate has this fault, on the leader and for at least 3 s.
 fn has(candidate: &RunPlan, id: u32) -> bool {
     let mut faults = candidate.faults.iter();
-    faults.any(|it| it.id.0 == id && it.targets == Targets::Leader && it.lasts >= Some(seconds(3)))
+    faults.any(|it| {
+        first_id(it) == id && it.targets == Targets::Leader && it.lasts >= Some(seconds(3))
+    })
 }
 
 fn ids(candidate: &RunPlan) -> Vec<u32> {
-    candidate.faults.iter().map(|fault| fault.id.0).collect()
+    candidate.faults.iter().map(first_id).collect()
 }
 
-/// Results of a hundred seeds.
-fn shrunk(budget: u32, percent: fn(&RunPlan, u32) -> u64) -> Vec<Smallest> {
-    let original = original();
+/// Number of a fault in the original plan.
+fn first_id(fault: &FaultSpec) -> u32 {
+    fault.process.as_ref().map_or(fault.id.0, |name| name.parse().unwrap())
+}
+
+/// Results of a hundred seeds, with this many runs one after the other.
+fn shrunk(runs: u64, percent: Percent) -> Vec<Smallest> {
     let one = |seed| {
-        let mut oracle = Fake { percent, random: Seed(seed).random(), runs: 0, budget };
-        shrink(&mut oracle, &original, &run_of(&original))
+        Fake { takes: |_, _| seconds(1), budget: seconds(runs), ..Fake::new(seed, 1, percent) }
+            .shrink()
     };
     (0..100).filter_map(one).collect()
+}
+
+/// Results of fifty seeds with six runs at a time.
+fn shrunk_in_parallel(percent: Percent) -> Vec<(Smallest, Fake)> {
+    let fakes = (0..50).map(|seed| Fake::new(seed, 6, percent));
+    fakes.filter_map(|mut fake| Some((fake.shrink()?, fake))).collect()
+}
+
+#[test]
+fn six_runs_at_a_time_take_less_than_a_third_of_the_time() {
+    let [alone, together] = [1, 6].map(|width| {
+        let fake = Fake::new(1, width, |it, _| 100 * u64::from(has(it, 2) && has(it, 7)));
+        let mut fake = Fake { budget: seconds(10_000), ..fake };
+        let Smallest { candidate, fresh, is_complete } = fake.shrink().unwrap();
+        assert_eq!((ids(&candidate), fresh.failed, is_complete), (vec![2, 7], 10, true));
+        fake.now
+    });
+    assert!(together.times(3) < alone, "{together} and {alone}");
+}
+
+#[test]
+fn two_near_faults_of_a_flaky_failure_take_two_minutes() {
+    let all = shrunk_in_parallel(|it, _| 50 * u64::from(has(it, 6) && has(it, 7)));
+    let minimal = all.iter().filter(|(it, _)| ids(&it.candidate) == [6, 7]);
+    let quick = minimal.filter(|(_, fake)| fake.reached(2) <= seconds(120)).count();
+    assert!(quick >= 45, "{quick}");
+    // Failing runs end first, which must not raise the rate.
+    let failed: u64 = all.iter().map(|it| it.0.fresh.failed).sum();
+    let tried: u64 = all.iter().map(|it| it.0.fresh.tried).sum();
+    assert!(tried >= 450 && (45..=55).contains(&(100 * failed / tried)), "{failed} of {tried}");
+}
+
+#[test]
+fn a_rare_failure_mostly_loses_its_needless_faults() {
+    let all = shrunk_in_parallel(|it, _| 20 * u64::from(has(it, 5) && has(it, 7)));
+    let minimal = all.iter().filter(|(it, _)| ids(&it.candidate) == [5, 7]).count();
+    assert!(minimal >= 35, "{minimal}");
+}
+
+#[test]
+fn of_two_faults_that_replace_each_other_one_stays() {
+    let percent: Percent = |it, _| 100 * u64::from((has(it, 1) || has(it, 3)) && has(it, 7));
+    let left = ids(&Fake::new(1, 10, percent).shrink().unwrap().candidate);
+    assert!(left == [1, 7] || left == [3, 7], "{left:?}");
+}
+
+#[test]
+fn faults_get_new_numbers_only_if_they_still_fail() {
+    let number = |percent: Percent| {
+        let Smallest { candidate, fresh, .. } = Fake::new(1, 6, percent).shrink().unwrap();
+        (candidate.faults[0].id.0, fresh.failed)
+    };
+    assert_eq!(number(|it, _| 100 * u64::from(has(it, 7))), (1, 10));
+    assert_eq!(number(|it, _| 100 * u64::from(it.faults.iter().any(|it| it.id.0 == 7))), (7, 10));
+}
+
+#[test]
+fn new_numbers_keep_the_references_between_faults() {
+    let mut plan = original();
+    plan.faults.drain(..8);
+    let after = |fault| (At::After { fault, delay: seconds(1) }, Some(Place::OtherThan(fault)));
+    (plan.faults[1].at, plan.faults[1].place) = after(FaultId(9));
+    let plan = renumbered(&plan);
+    assert_eq!(ids(&plan), [1, 2]);
+    assert_eq!((plan.faults[1].at, plan.faults[1].place), after(FaultId(1)));
+}
+
+#[test]
+fn the_counterexample_and_its_node_choose_the_first_faults() {
+    let whole = original();
+    let pair = |run: &FailedRun| ids(&first_candidates::of_round(&whole, run, 0)[1]);
+    assert_eq!(pair(&run_of(&whole)), [6, 7]);
+    assert_eq!(pair(&FailedRun { moments: vec![seconds(25)], ..run_of(&whole) }), [2, 7]);
+    let mut run = FailedRun { accused: vec![NodeId(3)], ..run_of(&whole) };
+    run.faults[4].1.resolved.as_mut().unwrap().nodes = vec![NodeId(3)];
+    assert_eq!(pair(&run), [5, 7]);
+}
+
+#[test]
+fn a_background_fault_is_no_suspect_and_prolongs_no_load() {
+    let mut whole = original();
+    whole.faults[0].lasts = Some(seconds(118));
+    let guesses = first_candidates::of_round(&whole, &run_of(&whole), 0);
+    assert_eq!(ids(&guesses[1]), [6, 7]);
+    assert_eq!((guesses[3].faults.len(), guesses[3].settings.time_limit), (7, seconds(94)));
 }
 
 #[test]

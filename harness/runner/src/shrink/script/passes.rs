@@ -1,6 +1,7 @@
 //! Order of the steps that make a failing plan smaller.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::{FaultSpec, Nanos, RunPlan, ScriptedOperation, Seed, Span};
 
@@ -16,8 +17,10 @@ const ROUNDS_MAX: u32 = 12;
 const EVENTS_PER_CANDIDATE_MAX: u64 = 400_000;
 /// Smallest and largest number of seeds for one candidate.
 const SEEDS_PER_CANDIDATE: (u64, u64) = (12, 300);
-/// Plans with more faults than this are first searched for a short window that fails.
+/// Plans with more faults than this are thinned out, or else searched for a short window.
 const WINDOW_SEARCH_FAULTS: usize = 12;
+/// Largest number of candidates of delta debugging before the search in windows.
+const THINNING_CANDIDATES_MAX: u64 = 100;
 /// Largest number of simulated events for the search in windows.
 const WINDOW_SEARCH_EVENTS_MAX: u64 = 100_000_000;
 /// Lengths of the time windows that are searched for the failure.
@@ -30,12 +33,16 @@ impl ScriptPasses<'_> {
     /// are done.
     pub(in crate::shrink) fn shrink(&mut self) {
         self.shorten_load();
-        self.search_windows();
+        if self.plan.faults.len() > WINDOW_SEARCH_FAULTS {
+            let (whole, failed) = (self.plan.clone(), self.oracle.failed_at);
+            self.thin_out_faults();
+            self.search_windows(&whole, failed);
+        }
         self.shorten_load();
         self.remove_random_delays();
         for round in 0..ROUNDS_MAX {
             let before = self.plan.clone();
-            self.remove_faults();
+            self.remove_faults(u64::MAX);
             self.remove_operations_by(|operation| operation.operation.key.clone());
             self.remove_operations_by(|operation| operation.process);
             self.remove_single_operations();
@@ -50,15 +57,43 @@ impl ScriptPasses<'_> {
         }
     }
 
+    /// Removes many faults with few candidates: whole families, the largest first, and all but the
+    /// last ones before the failure. The search in windows may take half of the time in vain.
+    fn thin_out_faults(&mut self) {
+        let mut counts = BTreeMap::<String, usize>::new();
+        for fault in &self.plan.faults {
+            *counts.entry(fault.name().to_owned()).or_default() += 1;
+        }
+        let mut families = Vec::from_iter(counts);
+        families.sort_by_key(|(_, count)| Reverse(*count));
+        for (name, _) in families {
+            self.try_with_faults(|fault| fault.name() != name);
+        }
+        let mut starts: Vec<_> = self.plan.faults.iter().map(FaultSpec::start).collect();
+        starts.sort_by_key(|start| Reverse(*start));
+        let mut kept = 1;
+        while kept < starts.len() && !self.try_with_faults(|it| it.start() >= starts[kept - 1]) {
+            kept *= 2;
+        }
+        self.shorten_load();
+        self.remove_faults(THINNING_CANDIDATES_MAX);
+    }
+
+    fn try_with_faults(&mut self, is_kept: impl Fn(&FaultSpec) -> bool) -> bool {
+        let mut plan = self.plan.clone();
+        plan.faults.retain(is_kept);
+        self.try_plan(plan)
+    }
+
     /// Searches short windows of a long run for the same failure, with other seeds and with the
     /// original fault targets, such as the current leader. Continues with the recorded plan of the
-    /// first window that fails.
-    fn search_windows(&mut self) {
-        let Some(failed) = self.oracle.failed_at else { return };
+    /// first window that fails with no more faults than are left.
+    fn search_windows(&mut self, base: &RunPlan, failed: Option<Nanos>) {
+        let Some(failed) = failed else { return };
         if self.plan.faults.len() <= WINDOW_SEARCH_FAULTS {
             return;
         }
-        let (base, events_before) = (self.plan.clone(), self.oracle.simulated_events);
+        let (failed_at, events_before) = (self.oracle.failed_at, self.oracle.simulated_events);
         for number in 1.. {
             if self.oracle.effort.budget.spent() > 0.5
                 || self.oracle.simulated_events - events_before > WINDOW_SEARCH_EVENTS_MAX
@@ -71,11 +106,12 @@ impl ScriptPasses<'_> {
             // Every second window ends at the failure; the others are random.
             let from =
                 if number % 2 == 0 { latest } else { Nanos(seed.random().below(latest.0 + 1)) };
-            let part = window(&with_seed(&base, seed), &self.original_faults, from, lasts);
+            let part = window(&with_seed(base, seed), &self.original_faults, from, lasts);
             let examined = self.oracle.simulate(&part);
             self.show_progress();
             if let Some(it) = examined
                 && let Some(written) = record_plan(&part, &it.record, &it.phases)
+                && written.faults.len() <= self.plan.faults.len()
                 && self.try_plan(written)
             {
                 return;
@@ -83,7 +119,7 @@ impl ScriptPasses<'_> {
         }
         // `simulate` stored the time of the failure in a window, which does not apply to the whole
         // plan.
-        self.oracle.failed_at = Some(failed);
+        self.oracle.failed_at = failed_at;
     }
 
     /// Applies steps that change the random choices of the simulation, and therefore may need
@@ -162,12 +198,13 @@ impl ScriptPasses<'_> {
         ddmin(&all, |some| self.try_in_time(with(some)));
     }
 
-    fn remove_faults(&mut self) {
+    fn remove_faults(&mut self, candidates_max: u64) {
+        let mut candidates = 0..candidates_max;
         let base = self.plan.clone();
         let with = |some: &[FaultSpec]| RunPlan { faults: some.to_vec(), ..base.clone() };
         // `try_plan` stores each accepted plan at once, so the progress is kept when the time is
         // up.
-        ddmin(&base.faults, |some| self.try_in_time(with(some)));
+        ddmin(&base.faults, |some| candidates.next().and_then(|_| self.try_in_time(with(some))));
     }
 
     /// Removes as many groups of operations as possible. Operations with an equal `key` form a
