@@ -49,8 +49,8 @@ const SIMULATED_BUDGET: Duration = Duration::from_secs(60);
 const LIVE_BUDGET: Duration = Duration::from_secs(600);
 
 /// Shrinks the run with this name or folder. `settings` give the system's folder or program, the
-/// machines, and the number of live runs at a time. Tries no further candidate after `budget`, whose
-/// default depends on the cluster.
+/// machines, and the number of live runs at a time. Tries no further candidate after `budget`,
+/// whose default depends on the cluster.
 ///
 /// # Errors
 /// If the run does not exist, was modified, or does not fail again.

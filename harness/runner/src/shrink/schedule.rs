@@ -1,7 +1,7 @@
 //! Shrinks the schedule and the load of a run whose operations the workload generates.
 //!
 //! Both searches begin with guesses around the violation, and then take the same steps. A live run
-//! is slow and fails only with some probability, while a simulation answers at once and for certain.
+//! is slow and fails only with some probability, while a simulation is quick and certain.
 
 mod edits;
 mod evidence;

@@ -92,11 +92,12 @@ fn a_run_with_triggers_is_repeated_shrunk_and_retested() {
 #[test]
 fn the_faults_of_a_shrunk_simulation_count_from_one() {
     let tribunal = Tribunal::new();
-    let schedule = r#"{"tribunal_schedule": 1, "faults": [{"id": 33, "family": "client",
-        "kind": "lose-reply", "targets": "all", "at": "500ms", "lasts": "1s"}]}"#;
-    let run = "run --cluster sim --nodes 3 --seed 1 --workload counter --bug session.none";
-    piped(&tribunal, schedule, &format!("{run} --time-limit 2s --schedule /dev/stdin")).exits(1);
-    call(&tribunal, "shrink --time-limit 1ns").exits(1).prints("fault 1: lost replies");
+    let schedule = r#"{"tribunal_schedule": 1, "faults": [{"id": 33, "family": "partition",
+        "kind": {"partition": {"shape": "one", "at_heal": "reset"}},
+        "targets": "leader", "at": "1s", "lasts": "3s"}]}"#;
+    let run = "run --cluster sim --nodes 3 --seed 1 --rate 60 --bug read.local_leader";
+    piped(&tribunal, schedule, &format!("{run} --time-limit 5s --schedule /dev/stdin")).exits(1);
+    call(&tribunal, "shrink --time-limit 1ns").exits(1).prints("fault 1: a cut of");
     call(&tribunal, "replay").exits(0).prints("the same bytes");
     for command in ["shrink --jobs 0", "replay --jobs -1"] {
         call(&tribunal, command).exits(64).prints("is out of range");

@@ -32,6 +32,11 @@ impl ExpectedRate {
         (self.0.failed as f64 / (self.0.tried + 1) as f64).min(RATE_MAX)
     }
 
+    /// Whether at most every second run is expected to fail.
+    pub(super) fn is_low(&self) -> bool {
+        self.rate() <= 0.5
+    }
+
     fn odds(&self, Count { failed, tried }: Count) -> f64 {
         let of_pass = (1.0 - self.rate()) / (1.0 - self.rate() / LOSS);
         LOSS.powi(failed as i32) * of_pass.powi((tried - failed) as i32)
@@ -39,7 +44,11 @@ impl ExpectedRate {
 
     /// Whether a candidate with these runs is accepted.
     pub(super) fn accepts(&self, count: Count, is_removal: bool) -> bool {
-        self.odds(count) >= if is_removal { ODDS_FOR_REMOVAL } else { ODDS_FOR_OTHERS }
+        // Waiting for a second rare failure would leave no time for other removals.
+        let is_near =
+            self.is_low() && 2.0 * count.failed as f64 >= self.rate() * count.tried as f64;
+        is_removal && is_near
+            || self.odds(count) >= if is_removal { ODDS_FOR_REMOVAL } else { ODDS_FOR_OTHERS }
     }
 
     /// Whether a candidate that these runs have not accepted gets no further one.

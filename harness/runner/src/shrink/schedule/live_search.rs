@@ -2,7 +2,7 @@
 //!
 //! There are no rounds: each free place gets the most useful run, and each result is used at once.
 //! When a candidate is accepted, the runs of other steps go on. Those steps that fail too are then
-//! tried together, so many needless faults go in the time of two runs.
+//! tried together, which removes several faults in the time of two runs.
 
 use tribunal_history::RunPlan;
 
@@ -19,6 +19,9 @@ const SEARCH_SHARE: f64 = 0.7;
 const MEASURED_MAX: u64 = 10;
 /// Largest number of runs of one guess.
 const GUESSED_MAX: u64 = 50;
+/// Number of tests whether a single fault is needed, and that number at a low rate of failure.
+const CHANCES: usize = 2;
+const CHANCES_MAX: usize = 4;
 
 /// Result of the search.
 pub(in crate::shrink) struct Smallest {
@@ -67,6 +70,21 @@ struct Accepted {
     rejected: Vec<ScheduleStep>,
     /// The plan with its faults numbered from 1, unless that has lost the failure.
     measured: RunPlan,
+}
+
+impl Accepted {
+    /// Plan for a run of a step that has had `earlier` runs. A removal mostly also closes the gaps
+    /// that it leaves, but not always, because the failure may need that time.
+    fn candidate(&self, step: &ScheduleStep, earlier: usize) -> RunPlan {
+        let plain = step.of(&self.plan, &self.failed);
+        let needs_gaps = self.rejected.contains(&ScheduleStep::ClosedGaps);
+        if !step.is_removal() || needs_gaps || earlier % 3 == 1 {
+            return plain;
+        }
+        let short = ScheduleStep::ClosedGaps.of(&plain, &self.failed);
+        let saves_much = short.settings.time_limit.times(4) <= plain.settings.time_limit.times(3);
+        if saves_much { short } else { plain }
+    }
 }
 
 /// A step gets a run only when all more urgent ones have as many as they may need.
@@ -130,9 +148,17 @@ impl LiveSearch<'_> {
         let wanted = self.open.iter().filter(|(_, step)| {
             has_time && running(step) < rate.passes_to_reject(tries.of_step(step))
         });
-        match wanted.min_by_key(|(urgency, step)| (*urgency, running(step))) {
+        // Details would take all the time that a rare failure leaves for its faults.
+        let rank = |urgency: Urgency| match urgency {
+            Urgency::SecondChance if rate.is_low() && best.plan.faults.len() > 2 => {
+                Urgency::Removal
+            }
+            other => other,
+        };
+        match wanted.min_by_key(|(urgency, step)| (rank(*urgency), running(step), *urgency)) {
             Some((_, step)) => {
-                Some((Purpose::Step(step.clone()), step.of(&best.plan, &best.failed)))
+                let earlier = tries.0.iter().filter(|it| it.step() == Some(step)).count();
+                Some((Purpose::Step(step.clone()), best.candidate(step, earlier)))
             }
             None => ((tries.for_rate().count() as u64) < MEASURED_MAX)
                 .then(|| (Purpose::Rate, best.measured.clone())),
@@ -232,9 +258,8 @@ impl LiveSearch<'_> {
             self.rate.learn(fresh);
             self.give_up(|_| true);
             if let Some(Accepted { origin: Purpose::Step(step), .. }) = self.accepted.pop() {
-                // These runs were its second chance.
-                self.reject(step.clone());
-                self.reject(step);
+                // It gets no further chance.
+                (0..CHANCES_MAX).for_each(|_| self.reject(step.clone()));
             }
         }
     }
@@ -247,6 +272,7 @@ impl LiveSearch<'_> {
             |step: &ScheduleStep| rejected.iter().filter(|other| step.includes(other)).count();
         let promising: Vec<_> = self.tries.promising().collect();
         let joined = steps::joined(plan, steps, &promising).find(|it| rejections(it) == 0);
+        let chances = if self.rate_now().is_low() { CHANCES_MAX } else { CHANCES };
         let last_removal = steps.iter().rposition(ScheduleStep::is_removal);
         let singles = steps.iter().enumerate().filter_map(|(position, step)| {
             let urgency = match (rejections(step), step) {
@@ -254,7 +280,9 @@ impl LiveSearch<'_> {
                 _ if joined.as_ref().is_some_and(|it| it.includes(step)) => return None,
                 (0, _) if Some(position) <= last_removal => Urgency::Removal,
                 (0, _) => Urgency::Detail,
-                (1, ScheduleStep::Without(ids)) if ids.len() == 1 => Urgency::SecondChance,
+                (had, ScheduleStep::Without(ids)) if ids.len() == 1 && had < chances => {
+                    Urgency::SecondChance
+                }
                 _ => return None,
             };
             Some((urgency, step.clone()))

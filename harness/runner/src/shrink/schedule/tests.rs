@@ -213,7 +213,7 @@ fn a_rare_failure_mostly_loses_its_needless_faults() {
 }
 
 #[test]
-fn of_two_faults_that_replace_each_other_one_stays() {
+fn one_of_two_equivalent_faults_stays() {
     let percent: Percent = |it, _| 100 * u64::from((has(it, 1) || has(it, 3)) && has(it, 7));
     let left = ids(&Fake::new(1, 10, percent).shrink().unwrap().candidate);
     assert!(left == [1, 7] || left == [3, 7], "{left:?}");
