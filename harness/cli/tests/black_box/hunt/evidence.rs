@@ -132,7 +132,7 @@ fn slow_test_passes_add_up_over_hunts_until_a_finding_is_gone() {
         test["runs"] = runs.into();
         fs::write(path, test.to_string()).unwrap();
         let flags = "--bug wal.ack_before_fsync --runs 1 --shrink-budget 0 --fail-on harness";
-        // With some seeds the search finds the bug again, which rightly starts the count anew.
+        // With some seeds the search finds the bug again, which rightly resets the count.
         let report =
             result(&tribunal, &format!("{flags} --seed 2 --continue --budget {budget}"), 0);
         let (own, others): (Vec<&Value>, _) =
