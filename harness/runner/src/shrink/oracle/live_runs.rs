@@ -2,6 +2,7 @@
 
 use tribunal_engine::RunFolder;
 use tribunal_history::{Nanos, Record, RunPlan, Status, Trial, Verdict};
+use tribunal_reports::known::is_known;
 
 use super::{Answer, Effort, FailedRun, Oracle, Stopped};
 use crate::context::Context;
@@ -50,7 +51,7 @@ pub(in crate::shrink) fn failure_in(
             && (kind.anomaly == target.anomaly || kind.checker == "linearizable")
     };
     let kinds = failure_kinds(trial).into_iter().chain(expected_failure_kinds(trial));
-    let same = trial.violations().zip(kinds).filter(|(_, kind)| is_same(kind));
+    let same = trial.violations().zip(kinds).filter(|(it, kind)| is_same(kind) && !is_known(it));
     let (first, _) = same.min_by_key(|(finding, _)| finding.at.unwrap_or(Nanos::MAX))?;
     // A violation under faults outside the claim proves nothing.
     let counts = target.is_expected || trial.verdict == Verdict::Invalid;
