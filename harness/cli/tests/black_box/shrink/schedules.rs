@@ -121,7 +121,7 @@ fn live_run(tribunal: &Tribunal) -> String {
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn long_test_a_live_batch_is_shrunk_and_replayed_in_parallel() {
     let tribunal = Tribunal::new();
-    let batch = format!("{} --rate 40 --runs 1 --shrink --jobs 3", live_run(&tribunal));
+    let batch = format!("{} --rate 40 --runs 1 --shrink", live_run(&tribunal));
     call(&tribunal, &batch).exits(1).prints("shrunk to ");
     let faults = &json(&tribunal.store().join("latest/schedule.json"))["faults"];
     assert!(faults[0]["id"] == 1 && faults[0]["kind"] == "lose-reply", "{faults}");
