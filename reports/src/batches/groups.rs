@@ -130,11 +130,17 @@ impl Batch {
     /// For each kind of violation that has no shrunk example yet, the smallest simulated run whose
     /// report was kept.
     pub fn unshrunk_examples(&self) -> Vec<&RunLine> {
+        self.unshrunk_of_any_cluster().into_iter().filter(|line| line.cluster == "sim").collect()
+    }
+
+    /// As [`Batch::unshrunk_examples`], with live runs.
+    #[doc(hidden)]
+    pub fn unshrunk_of_any_cluster(&self) -> Vec<&RunLine> {
         let is_open = |group: &Group<'_>| {
             group.shown_status == ShownStatus::Status(RunStatus::Invalid) && group.shrunk.is_none()
         };
         let examples = self.groups().into_iter().filter(is_open).map(|group| group.runs[0]);
-        let usable = examples.filter(|run| run.report.is_some() && run.line.cluster == "sim");
+        let usable = examples.filter(|run| run.report.is_some());
         usable.map(|run| &run.line).collect()
     }
 

@@ -34,7 +34,12 @@ impl RunningBatch<'_> {
     /// Shrinks the smallest kept run of each kind of violation, and adds the shrunk runs to the
     /// batch. A run that cannot be shrunk gets a note. The status of the batch stays.
     pub(super) fn shrink_examples(&mut self, interrupt_counter: &InterruptCounter) {
-        let examples: Vec<RunLine> = self.batch.unshrunk_examples().into_iter().cloned().collect();
+        // A profile that shrinks its simulations must not add minutes to every live batch.
+        let examples = match self.settings.origins.has("shrink") {
+            true => self.batch.unshrunk_examples(),
+            false => self.batch.unshrunk_of_any_cluster(),
+        };
+        let examples: Vec<RunLine> = examples.into_iter().cloned().collect();
         if examples.len() > EXAMPLES_MAX {
             let note = format!("only the first {EXAMPLES_MAX} kinds of violation were shrunk");
             self.batch.notes.push(note);
