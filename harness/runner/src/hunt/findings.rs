@@ -130,6 +130,8 @@ impl RunningHunt<'_> {
     /// Shrinks the new findings. Each gets an equal part of the time that is left.
     pub(super) fn shrink_findings(&mut self) {
         let (began, unshrunk) = (Instant::now(), std::mem::take(&mut self.unshrunk));
+        let mut settings = self.planned.fixed.clone();
+        settings.batch.jobs = self.planned.live_jobs;
         for (done, (position, kind, run_id)) in unshrunk.iter().enumerate() {
             let left = self.planned.shrink_budget.saturating_sub(began.elapsed());
             if left.is_zero() || self.interrupts.is_interrupted() {
@@ -137,7 +139,7 @@ impl RunningHunt<'_> {
             }
             let (context, budget) = (self.context, left / (unshrunk.len() - done) as u32);
             let finding = &mut self.report.findings[*position];
-            let shrunk = shrink_run(context, &self.planned.fixed, run_id, Some(kind), budget);
+            let shrunk = shrink_run(context, &settings, run_id, Some(kind), budget);
             let written = shrunk.and_then(|shrunk| {
                 let fresh = (shrunk.failed, shrunk.tried);
                 let (rate, path) =
