@@ -88,7 +88,10 @@ pub(crate) fn attempt_once(
         && !is_discarded
         && let Some(row) = limits.apply(folder.path(), done.trial.plan.nodes, status)
     {
-        context.say(format!("{}: {}; {}", row.name, row.figure, row.remedy));
+        // A run that only lacks the evidence of its batch will probably lose its whole folder.
+        if !is_batch || settings.batch.keep_all || status != Status::Valid {
+            context.say(format!("{}: {}; {}", row.name, row.figure, row.remedy));
+        }
         done.trial.health.push(row);
         if done.unsaved.is_none() {
             done.unsaved = done.write_again(&folder).err().map(|error| error.to_string());
