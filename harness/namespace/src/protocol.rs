@@ -100,6 +100,14 @@ pub(crate) enum Request {
     RestartProgram(usize),
 }
 
+/// Process whose end was that of its node.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Ender {
+    pub(crate) name: String,
+    /// Position among the node's programs; `None` for a daemon.
+    pub(crate) position: Option<usize>,
+}
+
 /// Message of an init.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Report {
@@ -109,7 +117,7 @@ pub(crate) enum Report {
     Started,
     /// Answer to a request: the number of stopped or continued processes, if the request is done.
     Signalled(Option<u64>),
-    /// Last message: the name and raw status of the process that ended the node, or the reason why
+    /// Last message: the process that ended the node with its raw status, or the reason why
     /// the harness failed. All remaining processes have got SIGKILL.
-    Ended(Result<(String, i32), String>),
+    Ended(Result<(Ender, i32), String>),
 }

@@ -22,6 +22,7 @@ mod jepsen;
 mod job;
 mod known;
 mod kubernetes;
+mod last_lines;
 mod lenient;
 mod list_runs;
 mod live;

@@ -35,6 +35,11 @@ impl Equipment {
         spec
     }
 
+    /// Program that these arguments of a traced process start.
+    pub(crate) fn traced_program(args: &[String]) -> Option<&String> {
+        args.get(3).filter(|_| args[0] == "launch" && args[2] == "--")
+    }
+
     fn trace(&self, program: &mut PathBuf, args: &mut Vec<String>) {
         let text = |path: &Path| path.display().to_string();
         let mut traced = std::mem::replace(program, self.program.clone());

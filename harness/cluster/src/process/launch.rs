@@ -56,7 +56,7 @@ impl ProcessLauncher {
             _ => Ok(()),
         };
         reading.map_err(|error| unwatched(context.node, &error))?;
-        Ok(Launched { process, output, program: spec.program.display().to_string() })
+        Ok(Launched { process, output, program: spec.name() })
     }
 }
 
@@ -79,7 +79,14 @@ impl Launcher for ProcessLauncher {
                 return Ok(Box::new(started.remove(0)) as Box<dyn NodeProcess>);
             }
             let (launcher, context, killed) = (self.clone(), context.clone(), Vec::new());
-            Ok(Box::new(NodeProcesses { launcher, context, programs, started, killed }))
+            Ok(Box::new(NodeProcesses {
+                launcher,
+                context,
+                programs,
+                started,
+                killed,
+                ender: None,
+            }))
         })
     }
 

@@ -24,6 +24,8 @@ pub(super) struct NodeProcesses {
     pub(super) started: Vec<Launched>,
     /// Positions of the programs that a fault has killed on their own.
     pub(super) killed: Vec<usize>,
+    /// Id of the process that ended first.
+    pub(super) ender: Option<u32>,
 }
 
 impl NodeProcesses {
@@ -82,6 +84,7 @@ impl NodeProcess for NodeProcesses {
             let (end, first, others) = select_all(all).await;
             drop(others);
             let end = end?;
+            self.ender = self.ender.or(Some(self.watched()[first].pid()));
             // If this call is cancelled here, the next call finds the same end and continues.
             self.end_others().await?;
             let words = match self.started.len() {
@@ -96,6 +99,8 @@ impl NodeProcess for NodeProcesses {
         Box::pin(async {
             for process in self.watched() {
                 if let Some(end) = process.try_ended().await? {
+                    let pid = process.pid();
+                    self.ender.get_or_insert(pid);
                     self.end_others().await?;
                     return Ok(Some(end));
                 }
@@ -172,7 +177,10 @@ impl NodeProcess for NodeProcesses {
     }
 
     fn lines_so_far(&self) -> String {
-        let lines: Vec<_> = self.started.iter().map(Launched::either_tail).collect();
+        // Messages quote the very last line.
+        let mut all: Vec<_> = self.started.iter().collect();
+        all.sort_by_key(|process| Some(process.pid()) == self.ender);
+        let lines: Vec<_> = all.into_iter().map(Launched::either_tail).collect();
         lines.join("\n").trim().to_owned()
     }
 

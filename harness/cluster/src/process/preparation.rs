@@ -144,6 +144,12 @@ impl ProcessSpec {
         ProcessSpec { program, args, env, data: outside.unwrap_or_else(|| context.data.clone()) }
     }
 
+    /// Program for messages: the user's, also if it starts under the tracer.
+    pub fn name(&self) -> String {
+        let traced = crate::Equipment::traced_program(&self.args);
+        traced.cloned().unwrap_or_else(|| self.program.display().to_string())
+    }
+
     /// Command with pipes for its output.
     pub fn command(&self) -> Command {
         let mut command = program_command(&self.program);

@@ -17,7 +17,7 @@ use tribunal_history::{Nanos, NodeId};
 
 use super::InitParent;
 use crate::channel;
-use crate::protocol::{Report, Request};
+use crate::protocol::{Ender, Report, Request};
 
 /// Interval between checks of the states of the processes after a signal.
 const STATE_CHECK_INTERVAL: Duration = Duration::from_millis(1);
@@ -32,7 +32,7 @@ pub(super) struct RunningNode {
     unanswered: u32,
     is_kill_sent: bool,
     /// Content of [`Report::Ended`], once it has come.
-    end: Option<Result<(String, i32), String>>,
+    end: Option<Result<(Ender, i32), String>>,
 }
 
 impl RunningNode {
@@ -134,7 +134,7 @@ impl NodeProcess for RunningNode {
         Box::pin(async {
             let of_parent = self.parent.ended().await?;
             while self.next_report().await?.is_some() {}
-            let (program, status) = match self.end.clone() {
+            let (Ender { name: program, .. }, status) = match self.end.clone() {
                 // An unrequested SIGKILL is a failure of the harness, as an error is.
                 Some(Err(reason)) if !self.is_kill_sent => {
                     let words = format!("signal SIGKILL: {reason}");
@@ -237,7 +237,12 @@ impl NodeProcess for RunningNode {
     }
 
     fn lines_so_far(&self) -> String {
-        let lines: Vec<_> = self.outputs.iter().map(ProcessOutput::either_tail).collect();
+        let mut lines: Vec<_> = self.outputs.iter().map(ProcessOutput::either_tail).collect();
+        // Messages quote the very last line.
+        let ender = self.end.iter().flatten().find_map(|(ender, _)| ender.position);
+        if let Some(position) = ender.filter(|it| *it < lines.len()) {
+            lines[position..].rotate_left(1);
+        }
         lines.join("\n").trim().to_owned()
     }
 

@@ -6,7 +6,7 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tribunal_cluster::launching::{ProcessSpec, Stat};
 
-use crate::protocol::Report;
+use crate::protocol::{Ender, Report};
 use crate::unsafe_calls::reap;
 use crate::{NodeUser, channel};
 
@@ -74,8 +74,11 @@ impl Commands {
             let Some((_, status)) = reap(command.pid.cast_signed(), libc::WNOHANG) else {
                 return true;
             };
-            let _ =
-                channel::send(&command.reports, &Report::Ended(Ok((String::new(), status))), &[]);
+            let _ = channel::send(
+                &command.reports,
+                &Report::Ended(Ok((Ender::default(), status))),
+                &[],
+            );
             false
         });
     }

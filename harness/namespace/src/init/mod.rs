@@ -21,7 +21,7 @@ use nix::sys::prctl::set_name;
 use nix::sys::signal::{SigSet, SigmaskHow, Signal, raise};
 use tribunal_cluster::launching::ProcessSpec;
 
-use crate::protocol::{BootPlan, BootRole, HUB_ENDED, InitPlan, Report, Request};
+use crate::protocol::{BootPlan, BootRole, Ender, HUB_ENDED, InitPlan, Report, Request};
 use crate::{NodeUser, channel};
 pub(crate) use isolation::try_isolation;
 use processes::Processes;
@@ -40,7 +40,7 @@ pub fn run_init() -> io::Result<()> {
     Ok(())
 }
 
-fn report_end(channel: &OwnedFd, end: io::Result<(String, i32)>) {
+fn report_end(channel: &OwnedFd, end: io::Result<(Ender, i32)>) {
     // The controller may have ended.
     let _ = channel::send(channel, &Report::Ended(end.map_err(|it| it.to_string())), &[]);
 }
@@ -127,7 +127,7 @@ fn supervise(
     channel: &OwnedFd,
     hub_ended: Option<&OwnedFd>,
     processes: &mut Processes,
-) -> io::Result<(String, i32)> {
+) -> io::Result<(Ender, i32)> {
     let children = channel::child_signals()?;
     loop {
         let files = [channel.as_fd(), hub_ended.unwrap_or(channel).as_fd(), children.as_fd()];

@@ -11,14 +11,15 @@ use tribunal_cluster::launching::{Offspring, ProcessSpec, is_tracer, process_nam
 use super::commands::Commands;
 use super::members::{self, children, members};
 use crate::NodeUser;
+use crate::protocol::Ender;
 use crate::unsafe_calls::reap;
 
 /// Time for which the failure of a daemon counts as the cause if the node ends. Its workers may
 /// outlive it, and their statuses say less.
 const FAILURE_MEMORY: Duration = Duration::from_secs(10);
 
-/// Name and raw status of a process that has ended.
-type Ended = (String, i32);
+/// Process that has ended, and its raw status.
+type Ended = (Ender, i32);
 
 /// All processes of a node.
 pub(super) struct Processes {
@@ -63,7 +64,7 @@ impl Processes {
         let program = spec.program.display().to_string();
         let child = super::spawn(spec, self.user.as_ref());
         let child = child.map_err(|error| io::Error::other(format!("{program}: {error}")))?;
-        self.started.push((child.id(), program, position));
+        self.started.push((child.id(), spec.name(), position));
         self.programs += 1;
         let (stdout, stderr) = child.stdout.zip(child.stderr).ok_or(io::ErrorKind::BrokenPipe)?;
         Ok([stdout.into(), stderr.into()])
@@ -92,11 +93,12 @@ impl Processes {
                 Some(program) => last = Some((program, status)),
                 None if is_tracer => {}
                 None => {
+                    let daemon = Ender { name, position: None };
                     let has_daemons = self.started.len() < self.programs;
                     if status != 0 && has_daemons && self.failure.is_none() {
-                        self.failure = Some((Instant::now(), (name.clone(), status)));
+                        self.failure = Some((Instant::now(), (daemon.clone(), status)));
                     }
-                    last = Some((name, status));
+                    last = Some((daemon, status));
                 }
             }
         }
@@ -108,9 +110,10 @@ impl Processes {
         Some(self.failure.take().map(|(_, failure)| failure).or(last).unwrap_or_default())
     }
 
-    fn take_started(&mut self, pid: u32) -> Option<String> {
+    fn take_started(&mut self, pid: u32) -> Option<Ender> {
         let at = self.started.iter().position(|(started, ..)| *started == pid)?;
-        Some(self.started.remove(at).1)
+        let (_, name, position) = self.started.remove(at);
+        Some(Ender { name, position: Some(position) })
     }
 
     /// Sends a signal to the processes of one program.
@@ -136,7 +139,7 @@ impl Processes {
 
     /// Waits for all killed processes. Returns the kill, or a failure that came just before it.
     pub(super) fn reap_killed(&mut self) -> Ended {
-        let mut end = (String::new(), libc::SIGKILL);
+        let mut end = (Ender::default(), libc::SIGKILL);
         while let Some((pid, status)) = members::reap_killed() {
             let has_failed = ![0, libc::SIGKILL].contains(&status);
             if let Some(program) = self.take_started(pid).filter(|_| has_failed) {
