@@ -7,6 +7,7 @@ use tribunal_reports::{Ending, clean, run_line};
 
 use crate::context::Context;
 use crate::run::FinishedRun;
+use crate::run::known::apart_from_known;
 use crate::settings::{Settings, keys};
 use crate::suggestions::rust_call;
 use crate::text::quoted;
@@ -30,10 +31,17 @@ pub(crate) fn line(
         report: report.filter(|_| is_kept),
         version: env!("CARGO_PKG_VERSION").to_owned(),
     };
-    let mut line = run_line(&done.trial, &done.record, ending);
+    let mut line = run_line(&done.trial, &done.record, ending.clone());
     line.points.extend(Sighting::of_trial(&done.trial).map(Sighting::into_point));
     if let Some(status) = done.known_status(batch.is_some()) {
         set_status_apart(&mut line, status);
+        // The known violation is not what fails such a run.
+        let apart = apart_from_known(&done.trial).filter(|_| status != Status::Valid);
+        if let Some(mut apart) = apart {
+            apart.expected.clear();
+            let reason = run_line(&apart, &done.record, ending).sentence;
+            line.sentence = clean(&format!("Beside a known finding: {reason}"), 300);
+        }
     }
     if let Some(reason) = done.unsaved.as_ref().filter(|_| line.exit == Status::Harness.code()) {
         line.sentence = clean(&format!("{}; but {reason}", line.sentence), 300);
