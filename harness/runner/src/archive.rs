@@ -4,9 +4,12 @@
 //! copy. The stored page cannot be masked, because it holds compressed data.
 
 mod credentials;
+mod forms;
+mod known;
 mod logs;
 mod mask;
 mod plan;
+mod review;
 mod run_copy;
 mod selection;
 mod shrunk;
@@ -48,6 +51,8 @@ pub struct ArchiveSettings {
     pub exclude: Vec<PathBuf>,
     /// Versions that the user states, each as `NAME=VERSION`.
     pub versions: Vec<String>,
+    /// File of known findings, which need not exist.
+    pub known: Option<PathBuf>,
 }
 
 /// Archive that was written.
@@ -71,6 +76,8 @@ pub struct Archived {
     pub supply: Vec<String>,
     /// Files and values that the archive lacks.
     pub left_out: Vec<String>,
+    /// Lines of the system and the logs that speak of a secret, and in which none was masked.
+    pub unmasked: Vec<String>,
 }
 
 /// Writes the archive of the run with this name or folder, or of its shrunk run if there is one.
@@ -98,6 +105,8 @@ pub fn archive(
     let mut report = BugReport { command, ..BugReport::default() };
     text::add_programs(context, &mut report, &run, &source, recorded, &settings.versions)?;
     text::add_requirements(&mut report, &run.trial, &source, &mask);
+    known::write(settings.known.as_deref(), &run.trial, &mask, &mut staging, &mut report)?;
+    report.supply.extend(review::absolute_paths(&selection));
     selection.copy(&mut staging, &mask, &mut report)?;
     let digest = source.digest_of_copy(&selection, &staging, &mut report);
     let copy = run_copy::write(&run, &mut staging, &mask, &mut report)?;
@@ -119,6 +128,7 @@ pub fn archive(
         command: report.command,
         supply: report.supply,
         left_out: report.left_out,
+        unmasked: review::unmasked(&staging),
     })
 }
 

@@ -31,6 +31,11 @@ pub(super) struct ArchiveArgs {
     program_version: Vec<String>,
 }
 
+fn nearest_known_file() -> Option<PathBuf> {
+    let here = std::env::current_dir().ok()?;
+    here.ancestors().map(|it| it.join("known-findings.toml")).find(|it| it.is_file())
+}
+
 /// Writes the archive, and says what it holds.
 pub(super) fn write(
     cli: &Cli,
@@ -45,6 +50,7 @@ pub(super) fn write(
         include: args.include.clone(),
         exclude: args.exclude.clone(),
         versions: args.program_version.clone(),
+        known: nearest_known_file(),
     };
     let done = archive(&cli.context(), &settings, run)?;
     if cli.format == Format::Json {
@@ -63,6 +69,12 @@ pub(super) fn write(
     ] {
         for (position, line) in lines.iter().enumerate() {
             output::line(format!("  {:<10}{line}", if position == 0 { label } else { "" }));
+        }
+    }
+    if !done.unmasked.is_empty() {
+        output::line("These lines may hold a secret, and nothing in them was masked:");
+        for place in &done.unmasked {
+            output::line(format!("  {place}"));
         }
     }
     output::line("Secrets are recognised by their names, so read the files before you send them.");

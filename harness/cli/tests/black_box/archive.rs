@@ -78,7 +78,8 @@ impl Received {
             Ended::of(Command::new("tar").arg(flag).arg(&file).current_dir(home(&reader))).exits(0)
         };
         for entry in tar("-xzvvf").stdout.lines().filter(|it| !it.contains("Creating directory")) {
-            assert!(entry.starts_with('-') && entry.contains(" bug/"), "{entry}");
+            let kind = if entry.ends_with("/empty/") { 'd' } else { '-' };
+            assert!(entry.starts_with(kind) && entry.contains(" bug/"), "{entry}");
             assert!(!entry.contains("..") && !entry.contains("tribunal.toml"), "{entry}");
         }
         let all = tar("-xzOf").stdout;
@@ -182,6 +183,108 @@ fn versions_and_digests_are_the_recorded_ones() {
     let recorded = sender.store().join("latest/programs.json");
     fs::copy(format!("{STORED}/../programs.json"), recorded).unwrap();
     Received::from(&sender, "latest").says("| etcd | etcd Version: 3.4.23 | a45de16600eafc57");
+}
+
+/// Files in which exactly each `§` is a secret.
+const FORMS: [(&str, &str); 6] = [
+    (
+        "a.py",
+        r#"x = os.environ.get("DB_PASSWORD", "§")
+password = os.getenv("LOGIN_WORD", "§")
+x = os.getenv("DB_PASSWORD") or "§"
+token = b"§"
+cfg["password"] = "§"
+SECRET = """§"""
+get(auth=("somebody", "§"))
+token = reply["fencing"]
+columns = ("token", "owner")
+print('wrong password ' + given + '!')
+READ_TOKEN = "read"
+auth = "disabled"
+pass
+"#,
+    ),
+    ("a.sql", "CREATE USER a WITH PASSWORD '§';\ncreate user b identified with c by '§';"),
+    ("a.xml", "<é><password>§</password><p name=\"password\" value=\"§\"/></é>"),
+    ("a.sh", "A=${DB_PASSWORD:-§}\n: ${TOKEN:=§}\nB=${TOKEN:-$OTHER}"),
+    ("a.conf", "\u{feff}sentinel auth-pass main §\r\n"),
+    (
+        "a.yaml",
+        "- token: |\r\n    §\r\n    §\r\n  next: stays\r\n- name: DB_PASSWORD\r\n  value: § \
+         # c\r\n\
+         - --password\r\n- §\r\n- --auth\r\n- --quiet\r\n",
+    ),
+];
+
+#[test]
+fn secrets_are_masked_or_their_lines_are_named() {
+    let sender = Tribunal::new();
+    call(&sender, SIMULATION).exits(1);
+    fs::create_dir_all(home(&sender).join("kv/empty")).unwrap();
+    for (name, form) in FORMS {
+        let parts = form.split_inclusive('§').enumerate();
+        let parts = parts.map(|(at, it)| it.replace('§', &format!("{MARK}-{name}-{at}")));
+        sender.file(&format!("kv/{name}"), &parts.collect::<String>());
+    }
+    for number in 10..30 {
+        sender.file(&format!("kv/b{number}.py"), &"use(apiKey)\n".repeat(12));
+    }
+    sender.file("kv/start", &format!("\nexec {}/kv/a.sh", home(&sender).display()));
+    let received = Received::from(&sender, "latest --include kv");
+    for (name, form) in FORMS {
+        assert_eq!(text(&received.path("system/kv").join(name)), form.replace('§', "[secret]"));
+    }
+    assert!(received.path("system/kv/empty").is_dir());
+    received.says("instead of the sender's: system/kv/start:2\n");
+    call(&sender, "export latest --include kv --archive a.tgz")
+        .exits(0)
+        .prints("was masked:\n  system/kv/a.py:8,9,10,11,12\n  system/kv/a.sh:3\n")
+        .prints("b26.py:1,2,3,4,5,6,7,8,9,10, and 2 more\n  and 3 more\n");
+}
+
+#[test]
+fn a_secret_that_only_a_log_has_is_masked() {
+    let sender = Tribunal::new();
+    call(&sender, SIMULATION).exits(1);
+    let node = sender.store().join("latest/nodes/n1");
+    fs::create_dir_all(&node).unwrap();
+    let log = |a, b| format!("use password={a}, db://u:{b}@c\nsent {a}\nbad token: expired\n");
+    fs::write(node.join("stdout.log"), log("Quokka-1", "Quokka-2")).unwrap();
+    let received = Received::from(&sender, "latest");
+    assert_eq!(text(&received.path("run/nodes/n1/stdout.log")), log("[secret]", "[secret]"));
+    assert_eq!(received.result["unmasked"][0], "run/nodes/n1/stdout.log:3");
+}
+
+#[test]
+fn the_command_looks_past_the_known_findings() {
+    let sender = Tribunal::new();
+    call(&sender, SIMULATION).exits(1);
+    call(&sender, "known add latest --note open").exits(0);
+    let all = text(&home(&sender).join("known-findings.toml"));
+    let first = format!("[[finding]]{}", all.split("[[finding]]").nth(1).unwrap());
+    sender.file("known-findings.toml", &first);
+    call(&sender, SIMULATION).exits(1).prints("Known finding").prints("New finding");
+    Received::from(&sender, "latest").repeat().prints("Known finding").prints("New finding");
+    sender.file("known-findings.toml", "");
+    Received::from(&sender, "latest").says("may show only that");
+}
+
+#[test]
+fn the_shipped_folders_are_packed_unchanged() {
+    let sender = Tribunal::new();
+    call(&sender, SIMULATION).exits(1);
+    let systems = concat!(env!("CARGO_MANIFEST_DIR"), "/../../systems");
+    for folder in fs::read_dir(systems).unwrap().map(|it| it.unwrap().path()) {
+        if folder.join("system.toml").exists() || folder.ends_with("sql") {
+            let copies = home(&sender).join("all");
+            fs::create_dir_all(&copies).unwrap();
+            Ended::of(Command::new("cp").arg("-r").args([folder, copies])).exits(0);
+        }
+    }
+    let received = Received::from(&sender, "latest --include all");
+    assert!(received.path("system/all/etcd-lock/client.py").exists());
+    let supply = received.result["supply"].to_string();
+    assert!(!supply.contains("[secret]"), "{supply}");
 }
 
 fn leaky_folder() -> Tribunal {

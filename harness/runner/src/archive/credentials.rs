@@ -5,12 +5,16 @@
 
 use std::path::Path;
 
+use super::forms::distant_values;
 use crate::passwords::{WORD_END, find_passwords, is_secret_name};
 
 /// Endings of the names of secrets, without separators.
 const NAME_ENDINGS: &str = "password passwd passphrase pass pwd pw secret token credential \
     credentials cookie auth apikey accesskey secretkey privatekey masterkey licensekey \
     encryptionkey signingkey";
+/// Values that choose a way to log in, as in `auth = "disabled"`.
+const CHOICES: &str = "enabled disabled enable disable optional basic plain anonymous peer ident \
+    scram scram-sha-256 sasl ldap kerberos mtls";
 /// Words before a secret that are not its name.
 const MARKERS: &str = "Bearer -a -p -P -u";
 const KEY_EXTENSIONS: &str = "key p12 pfx jks keystore keytab kdbx ppk gpg env secret token \
@@ -57,6 +61,7 @@ pub(super) fn is_credential(name: &str, value: &str) -> bool {
     (is_long_variable || NAME_ENDINGS.split(' ').any(|ending| letters.ends_with(ending)))
         && is_secret_name(name, value)
         && !is_harmless
+        && !is_listed(CHOICES, &value.to_lowercase())
         && !is_small_number(value)
 }
 
@@ -72,9 +77,10 @@ pub(super) fn has_private_key(text: &str) -> bool {
 
 /// Secrets that a text spells out.
 pub(super) fn literals(text: &str, is_code: bool) -> Vec<String> {
+    let distant = distant_values(text, is_code).into_iter().filter(|it| !is_placeholder(it));
+    let mut found: Vec<String> = distant.map(str::to_owned).collect();
     let text = joined_words(&joined_words(text.trim_start_matches('\u{feff}'), '"'), '\'');
     let text = ASSIGNMENTS.iter().fold(text.replace('\t', " "), |text, it| text.replace(it, "="));
-    let mut found = Vec::new();
     for line in text.lines().map(str::trim).filter(|line| line.len() <= LINE_BYTES_MAX) {
         for place in find_passwords(line) {
             let (before, after) = (&line[..place.start], &line[place.end..]);
@@ -87,8 +93,9 @@ pub(super) fn literals(text: &str, is_code: bool) -> Vec<String> {
             let is_quoted = ['"', '\''].iter().any(|it| before.matches(*it).count() % 2 == 1);
             let is_named =
                 is_credential(name, value) || (is_listed(MARKERS, name) && !is_small_number(value));
-            let is_placeholder = value.starts_with(['%', '<']) || has_placeholder(value);
-            if !is_placeholder && (after.starts_with('@') || is_named && (is_quoted || !is_code)) {
+            // The value of `${NAME:=VALUE}` is found above, without the brace.
+            let is_value = !is_placeholder(value) && !before.ends_with(&format!("${{{name}="));
+            if is_value && (after.starts_with('@') || is_named && (is_quoted || !is_code)) {
                 found.push(value.to_owned());
             }
         }
@@ -96,8 +103,8 @@ pub(super) fn literals(text: &str, is_code: bool) -> Vec<String> {
     found
 }
 
-fn has_placeholder(value: &str) -> bool {
-    value.starts_with('{') || value.contains("{env.") || value.contains("{option.")
+fn is_placeholder(value: &str) -> bool {
+    value.starts_with(['{', '%', '<']) || value.contains("{env.") || value.contains("{option.")
 }
 
 /// Writes a list such as `"--password", "x"` as the words of a command.

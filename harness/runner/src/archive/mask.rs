@@ -8,6 +8,7 @@ use tribunal_cluster::Secrets;
 use tribunal_systems::Foreign;
 
 use super::credentials::{is_credential, is_listed, is_small_number, literals};
+use super::logs;
 use super::selection::Selection;
 use super::source::{Place, Source};
 use crate::passwords::WORD_END;
@@ -17,6 +18,10 @@ use crate::store::stored::StoredRun;
 /// Passwords of examples, and switches. They are ordinary words of programs and logs.
 const PUBLIC_WORDS: &str = "password secret token test root admin guest user postgres mysql redis \
     default tribunal jepsen true false none null trust simple required";
+/// Words of records and of the clients' protocol, as in `READ_TOKEN = "read"`.
+const RECORD_WORDS: &str = "read write append enqueue dequeue drain send poll transfer generate \
+    invoke fail info error type value time index process node client name kind load final start \
+    stop kill pause partition";
 /// Length from which the value of a variable that the system does not name counts as a secret.
 const INHERITED_BYTES_MIN: usize = 8;
 /// Length from which a secret in a compiled program is no coincidence.
@@ -28,6 +33,8 @@ pub(super) struct Mask {
     pub(super) options: Vec<String>,
     values: Vec<String>,
     secrets: Secrets,
+    /// These and the secrets of the logs, which may be quoted code and must not change a program.
+    recorded: Secrets,
     /// Paths and addresses with their replacements, the longest first.
     places: Vec<(String, String)>,
 }
@@ -73,7 +80,9 @@ impl Mask {
         places.push((shown(&folder), "./run".into()));
         places.push((directory.to_owned(), "[directory]".into()));
         values.retain(|it| !is_listed(PUBLIC_WORDS, it) && *it != plan.system);
+        values.retain(|it| !is_listed(RECORD_WORDS, it));
         let secrets = Secrets::new(&values);
+        let recorded = Secrets::new(&[values.clone(), logs::secrets(run)].concat());
         for (place, _) in &mut places {
             *place = secrets.mask(place.trim_end_matches('/'));
         }
@@ -84,22 +93,26 @@ impl Mask {
         options.extend(repeating.map(|(name, _)| name.clone()));
         options.sort();
         options.dedup();
-        Mask { options, values, secrets, places }
+        Mask { options, values, secrets, recorded, places }
     }
 
     /// Masks a text that the run recorded.
     pub(super) fn text(&self, text: &str) -> String {
-        self.masked(text, &mut self.places.iter())
+        Mask::masked(text, &self.recorded, &mut self.places.iter())
     }
 
     /// Masks a file of the system. It keeps paths outside the home folder, because it must run.
     pub(super) fn source(&self, text: &str) -> String {
-        self.masked(text, &mut self.places.iter().filter(|(_, name)| name == HOME))
+        Mask::masked(text, &self.secrets, &mut self.places.iter().filter(|(_, name)| name == HOME))
     }
 
-    fn masked(&self, text: &str, places: &mut dyn Iterator<Item = &(String, String)>) -> String {
+    fn masked(
+        text: &str,
+        secrets: &Secrets,
+        places: &mut dyn Iterator<Item = &(String, String)>,
+    ) -> String {
         // Secrets come first, because one that contains a path would not be recognised later.
-        let text = if self.secrets.is_empty() { text.into() } else { self.secrets.mask(text) };
+        let text = if secrets.is_empty() { text.into() } else { secrets.mask(text) };
         places.fold(text, |text, (place, name)| replaced(text, place, name))
     }
 

@@ -78,7 +78,7 @@ pub(super) fn write(
 
 pub(super) fn unreadable(error: impl Display) -> Failure {
     let message = format!("the masked copy of the run cannot be read: {error}");
-    let help = "if a secret is an ordinary word, such as 'read', repeat the run with another";
+    let help = "an ordinary word may count as a secret: change it, or give --include its file";
     Failure::new(Status::History, message, help)
 }
 

@@ -38,6 +38,7 @@ pub(super) struct Selection {
     included: Vec<PathBuf>,
     excluded: Vec<PathBuf>,
     seen: BTreeSet<PathBuf>,
+    folders: Vec<PathBuf>,
     files: BTreeMap<PathBuf, Vec<u8>>,
     left_out: BTreeMap<PathBuf, &'static str>,
     /// Secrets in the files, also in those that stay behind.
@@ -90,6 +91,20 @@ impl Selection {
         format!("system/{}", path.strip_prefix(&self.base).unwrap_or(path).display())
     }
 
+    /// Each text file's path in the archive, and its content.
+    pub(super) fn texts(&self) -> impl Iterator<Item = (String, &str)> {
+        self.files
+            .iter()
+            .filter_map(|(path, content)| Some((self.name_of(path), as_text(content)?)))
+    }
+
+    /// Whether a line has the absolute path of one of the system's files or folders.
+    pub(super) fn is_named_in(&self, line: &str) -> bool {
+        let is_of_name = |it: char| it.is_alphanumeric() || "_-".contains(it);
+        let mut roots = self.roots.iter().filter_map(|it| it.to_str());
+        roots.any(|root| line.split(root).skip(1).any(|rest| !rest.starts_with(is_of_name)))
+    }
+
     fn require_limits(&self, path: &Path) -> Result<(), Failure> {
         let bytes: usize = self.files.values().map(Vec::len).sum();
         if self.seen.len() <= ENTRIES_MAX && bytes <= TOTAL_BYTES_MAX {
@@ -108,7 +123,10 @@ impl Selection {
         }
         let content = match self.objection(path) {
             Some(reason) => Err(reason),
-            None if path.is_dir() => return entries(path),
+            None if path.is_dir() => {
+                self.folders.push(path.into());
+                return entries(path);
+            }
             None => self.read(path),
         };
         match content {
@@ -233,6 +251,9 @@ impl Selection {
             if is_executable(path) {
                 staging.make_executable(&name);
             }
+        }
+        for folder in self.folders.iter().rev() {
+            staging.keep_folder(&self.name_of(folder))?;
         }
         if !left_out.is_empty() {
             report.supply.push("the files left out of system/, if the test uses them".into());

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
-use std::io;
+use std::io::{self, Read};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
@@ -23,7 +23,7 @@ pub(super) struct Staging {
     pub(super) name: String,
     pub(super) path: PathBuf,
     archive: PathBuf,
-    /// Mode of each file. Only these files are packed.
+    /// Mode of each file, and of each empty folder as `NAME/`. Only these are packed.
     modes: BTreeMap<String, u32>,
     bytes: usize,
 }
@@ -62,12 +62,21 @@ impl Staging {
         made.and_then(|()| fs::write(&path, content)).map_err(|it| unwritable(&self.archive, &it))
     }
 
+    /// Adds a folder, unless a file in it has done so.
+    pub(super) fn keep_folder(&mut self, name: &str) -> Result<(), Failure> {
+        let path = self.path.join(name);
+        if !path.exists() {
+            self.modes.insert(format!("{name}/"), 0o755);
+        }
+        fs::create_dir_all(path).map_err(|it| unwritable(&self.archive, &it))
+    }
+
     pub(super) fn make_executable(&mut self, name: &str) {
         self.modes.insert(name.to_owned(), 0o755);
     }
 
     pub(super) fn files(&self) -> Vec<String> {
-        self.modes.keys().cloned().collect()
+        self.modes.keys().filter(|name| !name.ends_with('/')).cloned().collect()
     }
 
     /// Writes the archive, and returns its size.
@@ -84,8 +93,13 @@ impl Staging {
         for (name, mode) in &self.modes {
             let content = File::open(self.path.join(name))?;
             let mut header = tar::Header::new_gnu();
-            header.set_entry_type(tar::EntryType::Regular);
-            header.set_size(content.metadata()?.len());
+            let (kind, size) = match name.ends_with('/') {
+                true => (tar::EntryType::Directory, 0),
+                false => (tar::EntryType::Regular, content.metadata()?.len()),
+            };
+            let content = content.take(size);
+            header.set_entry_type(kind);
+            header.set_size(size);
             header.set_mode(*mode);
             header.set_uid(0);
             header.set_gid(0);
