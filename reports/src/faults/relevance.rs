@@ -2,7 +2,7 @@
 //!
 //! If the simulator tried the run without its faults, these results decide. Otherwise a fault
 //! matters if it was in force while the violation came about, for more than a moment. Those during
-//! the operations of the counterexample come first, and mild ones last.
+//! the operations of the counterexample come first, and bystanders and mild ones last.
 
 use tribunal_history::{
     DiskFault, FaultFamily, FaultKind, Finding, History, LinkFault, Nanos, NodeId, Removed, Trial,
@@ -12,7 +12,9 @@ use tribunal_history::{
 use crate::faults::sides;
 use crate::faults::view::FaultView;
 use crate::released::unsynced::Unsynced;
+use crate::violation::answer::Answer;
 use crate::violation::counterexample::OPERATIONS_MAX;
+use crate::violation::extent::culprit;
 
 /// A fault that began so shortly before the violation is not its cause, unless it acts at once.
 const MOMENT: Nanos = Nanos::from_millis(10);
@@ -34,12 +36,15 @@ pub(crate) enum Evidence {
 pub(crate) struct RelevantFaults<'a, 'b> {
     pub(crate) faults: Vec<&'a FaultView<'b>>,
     pub(crate) evidence: Evidence,
+    /// Number of the first faults that are suspects.
+    suspected: usize,
 }
 
 impl<'a, 'b> RelevantFaults<'a, 'b> {
-    /// Faults that a headline may name: a mild one only after an experiment.
+    /// Faults that a headline may name: a mild one only after an experiment, and a bystander also
+    /// if there is no other.
     pub(crate) fn suspects(&self) -> impl Iterator<Item = &'a FaultView<'b>> {
-        self.faults.iter().copied().filter(|it| self.evidence == Evidence::Needed || !is_mild(it))
+        self.faults.iter().copied().take(self.suspected)
     }
 }
 
@@ -53,6 +58,11 @@ pub(crate) fn is_mild(fault: &FaultView<'_>) -> bool {
     }
 }
 
+/// Whether the fault takes memory or files from a node, which shows only after the fault.
+pub(crate) fn erases(fault: &FaultView<'_>) -> bool {
+    matches!(fault.family, FaultFamily::Kill | FaultFamily::Power | FaultFamily::DiskLoss)
+}
+
 /// Selects the faults for a violation at the time `at` that shows on `nodes`.
 pub(crate) fn relevant_faults<'a, 'b>(
     (trial, history): (&Trial, &History),
@@ -64,7 +74,7 @@ pub(crate) fn relevant_faults<'a, 'b>(
         trial.removals.iter().find(|it| it.removed == removed).map(|it| it.violation_stays)
     };
     if stays_without(Removed::AllFaults) == Some(true) {
-        return RelevantFaults { faults: Vec::new(), evidence: Evidence::NoneNeeded };
+        return RelevantFaults { faults: Vec::new(), evidence: Evidence::NoneNeeded, suspected: 0 };
     }
     let stays = |fault: &FaultView<'_>| stays_without(Removed::Fault(fault.record.planned.id));
     let interval = at.map(|at| {
@@ -77,17 +87,41 @@ pub(crate) fn relevant_faults<'a, 'b>(
         chosen =
             faults.iter().filter(|it| stays(it).is_none() && is_timely(it)).collect::<Vec<_>>();
     }
-    let touches = |fault: &FaultView<'_>| {
+    let touches = |fault: &FaultView<'_>, nodes: &[NodeId]| {
         let stance = |node| {
             sides::stance(fault.record.resolved.as_ref()?, node, trial.plan.nodes, &fault.quorums)
         };
         nodes.iter().any(|node| stance(*node).is_some())
     };
     let is_met = |fault: &FaultView<'_>| !operations_during(fault, finding).is_empty();
+    let operations = finding.witness.iter().flat_map(|it| &it.operations).take(OPERATIONS_MAX);
+    let involved: Vec<NodeId> =
+        operations.flat_map(|it| [it.node, Answer::of(it, history).node]).flatten().collect();
+    let still_right = finding.witness.as_ref().and_then(last_right_answer);
+    let is_bystander = |fault: &FaultView<'_>| {
+        evidence == Evidence::Time
+            && !erases(fault)
+            && !touches(fault, &involved)
+            && fault.ended.is_some_and(|ended| Some(ended) < still_right)
+    };
     chosen.sort_by_cached_key(|it| {
-        std::cmp::Reverse((is_timely(it), !is_mild(it), is_met(it), touches(it), it.began))
+        let class = (is_timely(it), !is_mild(it), !is_bystander(it));
+        std::cmp::Reverse((class, is_met(it), touches(it, nodes), it.began))
     });
-    RelevantFaults { faults: chosen, evidence }
+    let is_suspect = |it: &FaultView<'_>| {
+        evidence == Evidence::Needed
+            || (!is_mild(it) && is_bystander(it) == is_bystander(chosen[0]))
+    };
+    let suspected = chosen.iter().take_while(|it| is_suspect(it)).count();
+    RelevantFaults { faults: chosen, evidence, suspected }
+}
+
+/// Beginning of the last operation that fits the legal order and ended before the wrong one began.
+fn last_right_answer(witness: &Witness) -> Option<Nanos> {
+    let wrong = witness.operations[culprit(witness)?].invoked;
+    let legal =
+        witness.order.iter().filter_map(|it| witness.operations.get(usize::from(it.operation)));
+    legal.filter(|it| it.completed.is_some_and(|end| end < wrong)).map(|it| it.invoked).max()
 }
 
 /// Time from which a violation came about: the first invocation of its counterexample.

@@ -116,7 +116,7 @@ impl Summary {
         };
         match run_status {
             RunStatus::Invalid => {
-                summary.describe_invalid(worst);
+                summary.describe_invalid(worst, record);
                 if let Some((_, story)) = &grades.blamed {
                     summary.add_explanation(story, "");
                 }
@@ -147,12 +147,12 @@ impl Summary {
         self.cause.as_ref().map_or(&[], |cause| &cause.story.sentences)
     }
 
-    fn describe_invalid(&mut self, worst: Option<&Finding>) {
+    fn describe_invalid(&mut self, worst: Option<&Finding>, record: &Record) {
         let (Some(finding), Some(cause)) = (worst, &self.cause) else {
             self.sentence = "A violation was found, but no finding describes it".into();
             return;
         };
-        self.sentence = headline(finding, cause);
+        self.sentence = headline(finding, cause, record);
     }
 
     /// Adds the violations besides the one in the sentence. A violated invariant often names the
@@ -417,13 +417,20 @@ fn ingredients(plan: &Plan) -> String {
     format!("{} on {}", listed(&parts), counted(u64::from(plan.nodes), "node", "nodes"))
 }
 
-fn headline(finding: &Finding, cause: &Cause) -> String {
+fn headline(finding: &Finding, cause: &Cause, record: &Record) -> String {
     let mut sentence = capitalised(&clean(&finding.summary, SENTENCE_MAX));
+    // The checker counts a crash's own fatal lines, which would read as further crashes.
+    let lines = record.log_matches.len() as u64;
+    let crash = sentence.strip_suffix(&format!(", and {lines} more"));
+    if let Some(crash) = crash.filter(|_| finding.anomaly == "unasked exit") {
+        sentence =
+            format!("{crash} (the logs have {})", counted(lines, "fatal line", "fatal lines"));
+    }
     let anomaly = clean(&finding.anomaly, 60);
     if !says(&sentence.to_lowercase(), &anomaly.to_lowercase()) {
         sentence.push_str(&format!(": {anomaly}"));
     }
-    sentence + &cause.circumstances
+    sentence + cause.story.correction + &cause.circumstances
 }
 
 /// Whether the name of the anomaly would only repeat the sentence, as `lost element` repeats `lost

@@ -6,7 +6,7 @@ use tribunal_history::{
 };
 
 use crate::faults::relevance::{
-    Evidence, RelevantFaults, beginning, operations_during, relevant_faults,
+    Evidence, RelevantFaults, beginning, erases, operations_during, relevant_faults,
 };
 use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView};
@@ -19,6 +19,8 @@ use crate::violation::story::Story;
 
 /// Maximum number of nodes, of faults and of messages that are named.
 const NAMED_MAX: usize = 3;
+/// Maximum number of faults in the headline.
+const HEADLINED_MAX: usize = 2;
 /// Maximum length of a text from outside this crate, in characters.
 const TEXT_MAX: usize = 240;
 
@@ -155,9 +157,10 @@ fn node_text(
         Some(format!("{earlier}{} {}", stance.trim_start_matches("node "), fault.name))
     });
     let group = record.test().group_name(*node).map(|name| clean(name, 40));
+    let hedge = if trial.plan.cluster == "sim" { "" } else { "last seen as " };
     let leads = leads.map(|it| match it.term {
-        0 => "leader".to_owned(),
-        term => format!("leader of term {term}"),
+        0 => format!("{hedge}leader"),
+        term => format!("{hedge}leader of term {term}"),
     });
     let facts: Vec<String> = [group, leads, stance].into_iter().flatten().collect();
     let mut text = node.to_string();
@@ -248,13 +251,30 @@ fn circumstances(
     at: Option<Nanos>,
 ) -> String {
     let Some(first) = relevant.suspects().next() else { return String::new() };
-    let is_over = |fault: &FaultView<'_>| at.is_some_and(|at| !fault.acts_at(at));
-    let is_likely = |fault| {
-        relevant.evidence == Evidence::Needed || !operations_during(fault, finding).is_empty()
+    // A killed node may serve again before the harness sees it, so only “after” is certain.
+    let is_over = |fault: &FaultView<'_>| {
+        (fault.is_outage && erases(fault)) || at.is_some_and(|at| !fault.acts_at(at))
     };
-    let alike = relevant
+    let is_tested = relevant.evidence == Evidence::Needed;
+    let class = |fault: &FaultView<'_>| {
+        let is_met = is_tested || !operations_during(fault, finding).is_empty();
+        (at.is_some_and(|at| fault.acts_at(at)), is_met)
+    };
+    // No coincidence with an operation outweighs a loss of state between the operations.
+    let rivals: Vec<_> = relevant
         .suspects()
-        .filter(|it| is_over(it) == is_over(first) && is_likely(it) == is_likely(first));
-    let names: Vec<String> = alike.take(2).map(|it| it.name.clone()).collect();
-    format!("{} {}", if is_over(first) { ", after" } else { " under" }, listed(&names))
+        .filter(|it| class(it) == class(first) || (erases(it) && !is_tested))
+        .collect();
+    let mut text = String::new();
+    for (over, word) in [(false, " under"), (true, ", after")] {
+        let named = rivals.iter().take(HEADLINED_MAX).filter(|it| is_over(it) == over);
+        let names: Vec<String> = named.map(|it| it.name.clone()).collect();
+        if !names.is_empty() {
+            text += &format!("{word} {}", listed(&names));
+        }
+    }
+    if rivals.len() > HEADLINED_MAX && !is_tested {
+        text += ", among other faults";
+    }
+    text
 }

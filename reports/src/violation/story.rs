@@ -4,6 +4,7 @@
 
 mod extent_text;
 mod fault_text;
+mod last_case;
 mod role_text;
 
 use tribunal_history::{
@@ -15,10 +16,12 @@ use crate::faults::view::FaultView;
 use crate::text::{capitalised, clean, seconds, shortened};
 use crate::violation::answer::Answer;
 use crate::violation::decisive_pair::last_change_before;
-use crate::violation::extent::{Extent, Symptom, culprit, extent, forbids_staleness};
+use crate::violation::extent::{Course, Extent, Symptom, culprit, extent, forbids_staleness};
 
 /// Maximum length of an operation, in characters.
 const LABEL_MAX: usize = 64;
+/// Maximum number of operations in the sentence about answers.
+const STEPS_MAX: usize = 4;
 
 /// The first sentences about a violation.
 #[derive(Default)]
@@ -30,6 +33,8 @@ pub(crate) struct Story {
     pub(crate) covers_staleness: bool,
     /// Whether wrong answers began before the first fault.
     pub(crate) precedes_faults: bool,
+    /// Addition to a headline that would mislead, because a checker sees only its counterexample.
+    pub(crate) correction: &'static str,
 }
 
 /// Nodes and times that a story is about.
@@ -66,7 +71,8 @@ impl Story {
             Scene { actors, from: beginning(finding, at), at }
         });
         let scene = scene.as_ref();
-        let two_leaders = scene.and_then(|scene| role_text::two_leaders(record, scene));
+        let two_leaders = scene
+            .and_then(|scene| role_text::two_leaders(record, scene, trial.plan.cluster == "sim"));
         let are_all_wrong = match extent.symptom {
             Symptom::Stale(_) => forbids_staleness(finding),
             other => other == Symptom::WrongTotal,
@@ -76,18 +82,37 @@ impl Story {
             && extent.from < first_fault;
         steps.sort_by_key(|step| step.at);
         let answers: Vec<String> = steps.into_iter().map(|step| step.text).collect();
+        let last_case = finding.witness.as_ref().and_then(|it| {
+            last_case::keepers(&extent, &record.history)
+                .or_else(|| last_case::clause(&extent, it, &record.history))
+        });
+        let reach = match finding.anomaly.as_str() {
+            "fatal log line" => extent_text::fatal_lines(record),
+            // The headline has the checker's own count.
+            _ if finding.checker == "bank" && extent.symptom == Symptom::NotCounted => None,
+            _ => extent_text::sentence(&extent, precedes_faults),
+        };
         let sentences = [
             scene.and_then(|it| fault_text::sentence(it, faults, relevant, trial.plan.nodes)),
             two_leaders.clone().or_else(|| role_text::role(record, scene?)),
             (!answers.is_empty()).then(|| answers.join(", and ")),
-            extent_text::sentence(&extent, precedes_faults),
+            reach.map(|text| text + &last_case.unwrap_or_default()),
         ];
         Story {
             sentences: sentences.iter().flatten().map(|it| capitalised(it) + ".").collect(),
             has_two_leaders: two_leaders.is_some(),
             covers_staleness: matches!(extent.symptom, Symptom::Stale(_) | Symptom::Lost),
             precedes_faults,
+            correction: correction(finding, &extent),
         }
+    }
+}
+
+fn correction(finding: &Finding, extent: &Extent) -> &'static str {
+    match (finding.anomaly.as_str(), extent.symptom, extent.course) {
+        ("lost element", Symptom::Stale(_), Course::Passing) => " (later reads were right again)",
+        ("out of order", Symptom::Lost, _) => " (acknowledged elements went missing)",
+        _ => "",
     }
 }
 
@@ -119,26 +144,51 @@ fn steps(witness: &Witness, extent: &Extent, history: &History) -> Vec<Step> {
         let function = history.numbered(operation.index).map(|it| it.function);
         (operation.completed.is_some(), function == Some(Function::Acquire))
     }));
-    let positions = if put.is_some() { [put, Some(last)] } else { [Some(last), other] };
-    let step = |position: usize| {
-        let operation = &witness.operations[position];
-        let node = Answer::of(operation, history).node;
-        let who = node.map_or("the system".into(), |it| it.to_string());
-        let verb = match operation.outcome {
-            EventKindName::Ok if [put, change].contains(&Some(position)) => "acknowledged",
-            EventKindName::Ok => "answered",
-            EventKindName::Fail => "did not perform",
-            EventKindName::Info => "was asked for",
-        };
-        // Remarks in brackets belong to the proof.
-        let label = operation.label.split(" (what it").next().unwrap_or_default();
-        let label = label.split(" (only some").next().unwrap_or_default();
-        let label = shortened(&clean(label, 2 * LABEL_MAX), LABEL_MAX);
-        let (at, name) =
-            (operation.completed.unwrap_or(operation.invoked), Witness::name(position));
-        Step { node, at, text: format!("{who} {verb} “{label}” at {} ({name})", seconds(at)) }
+    let pair = if put.is_some() { [put, Some(last)] } else { [Some(last), other] };
+    let mut positions: Vec<usize> = pair.into_iter().flatten().collect();
+    let function = history.numbered(witness.operations[last].index).map(|it| it.function);
+    // Any two operations of a wrong order or of a second delivery look correct.
+    if extent.symptom == Symptom::Duplicated
+        || matches!(function, Some(Function::Dequeue | Function::Drain))
+    {
+        let all = 0..witness.operations.len();
+        match all.len() <= STEPS_MAX {
+            true => positions.extend(all.filter(|it| !pair.contains(&Some(*it)))),
+            false => positions = vec![last],
+        }
+    }
+    let is_change = |position| [put, change].contains(&Some(position));
+    positions.into_iter().map(|it| step(witness, it, is_change(it), history)).collect()
+}
+
+fn step(witness: &Witness, position: usize, is_change: bool, history: &History) -> Step {
+    use Function::{Add, Dequeue, Drain, Enqueue, Generate, Get, Poll, Read};
+    let operation = &witness.operations[position];
+    let node = Answer::of(operation, history).node;
+    let who = node.map_or("the system".into(), |it| it.to_string());
+    let event = history.numbered(operation.index).filter(|it| it.process == operation.process);
+    let is_change = match event.map(|it| it.function) {
+        Some(Read | Get | Poll | Dequeue | Drain | Generate) => false,
+        Some(Add | Enqueue) => true,
+        _ => is_change,
     };
-    positions.into_iter().flatten().map(step).collect()
+    let verb = match operation.outcome {
+        EventKindName::Ok if is_change => "acknowledged",
+        EventKindName::Ok => "answered",
+        EventKindName::Fail => "did not perform",
+        EventKindName::Info => "was asked for",
+    };
+    // Remarks in brackets belong to the proof.
+    let (label, others) = match operation.label.rsplit_once(" (") {
+        Some((label, "and others like it)")) => (label, ", one of several"),
+        Some((label, remark)) if remark.ends_with(" matter)") => (label, ""),
+        _ => (operation.label.as_str(), ""),
+    };
+    let label = shortened(&clean(label, 2 * LABEL_MAX), LABEL_MAX);
+    let (at, name) = (operation.completed.unwrap_or(operation.invoked), Witness::name(position));
+    Step {
+        node, at, text: format!("{who} {verb} “{label}” at {} ({name}{others})", seconds(at))
+    }
 }
 
 /// Position of an earlier addition whose element the read at `read` lacks.

@@ -3,8 +3,8 @@
 use serde_json::{from_str, from_value, json};
 use tribunal_history::{
     DetailKind, FaultFamily, FaultId, FaultKind, FaultRecord, Function, Injection, LinkFault,
-    Nanos, NodeEvent, NodeId, NodeState, Note, Operation, Outcome, ProcessId, Record, Role, Trial,
-    WitnessOperation,
+    LogMatch, Nanos, NodeEvent, NodeId, NodeState, Note, Operation, Outcome, ProcessId, Record,
+    Role, Trial, WitnessOperation,
 };
 use tribunal_reports::{Course, Style, brief_terminal, extent};
 
@@ -163,7 +163,9 @@ fn two_leaders_are_told_instead_of_a_guess() {
     run.state(4, 1, NodeState::Running);
     run.tells(&["guess        if A was repeated"], &["two leaders", "twice"]);
     run.role(5, 1, Role::Leader);
-    let told = "n1 came back at 4.000 s and reported itself leader at 5.000 s, while n2 was leader";
+    run.tells(&["may have been outdated", "(last seen as leader)"], &["two leaders"]);
+    run.0.plan.cluster = "sim".into();
+    let told = "n1 was back by 4.000 s and reported itself leader at 5.000 s, while n2 was leader";
     run.tells(&[told, "two leaders until the run ended"], &["repeated"]);
 }
 
@@ -225,4 +227,111 @@ fn a_failure_to_recover_is_told_from_its_beginning() {
     run.fault(FaultFamily::Kill, FaultKind::Kill, [5, 6]);
     run.fault(FaultFamily::Kill, FaultKind::Kill, [15, 16]);
     run.tells(&["Kill #1 took", "n1 got 2 operations from 7.000 s"], &["#2 took"]);
+}
+
+const FORGOTTEN: &str = "3 n3 add 0 1 1 !; 6 n3 read 0 null [1] !; 12 n3 read 0 null [] !";
+
+#[test]
+fn a_pause_elsewhere_does_not_hide_a_kill() {
+    let mut run = Run::new("lost element", FORGOTTEN);
+    run.fault(FaultFamily::Pause, FaultKind::Pause, [2, 4])
+        .resolved
+        .as_mut()
+        .unwrap()
+        .links
+        .clear();
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [8, 9]);
+    run.tells(&[", after pause #1 and kill #2\n"], &[]);
+    let legal = from_value(json!([{"operation": 1, "state": "{1}"}])).unwrap();
+    run.0.findings[0].witness.as_mut().unwrap().order = legal;
+    run.tells(&["element, after kill #2\n"], &["froze"]);
+    run.fault(FaultFamily::Pause, FaultKind::Pause, [11, 13]);
+    run.tells(&[" under pause #3, after kill #2\n"], &[]);
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [9, 10]);
+    run.tells(&[", among other faults\n"], &[]);
+}
+
+#[test]
+fn a_node_may_serve_before_it_is_found_ready() {
+    let mut run = Run::new("stale read", STALE);
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [5, 10]);
+    run.state(10, 1, NodeState::Running);
+    run.state(10, 2, NodeState::Running);
+    run.tells(&["stale read, after kill #1\n", "with a restart by 10.000 s"], &[]);
+}
+
+#[test]
+fn a_story_of_a_queue_tells_both_deliveries() {
+    let steps = "1 n1 enqueue 0 8 8 !; 2 n2 dequeue 0 null 8 !; 3 n3 dequeue 0 null 8 !";
+    let told = ["(A), and n2 answered", "(B), and n3 answered", "n1 received 1 element"];
+    Run::new("taken twice", steps).tells(&told, &[]);
+}
+
+#[test]
+fn a_headline_tells_a_loss_from_a_delay() {
+    let steps = "1 n1 enqueue 0 1 1 !; 2 n1 enqueue 0 2 2 !; 25 n1 drain 0 null [2] !";
+    Run::new("out of order", steps).tells(&["(acknowledged elements went missing)\n"], &[]);
+    let steps = format!("{FORGOTTEN}; 25 n3 read 0 null [1]");
+    Run::new("lost element", &steps).tells(&["(later reads were right again)\n"], &[]);
+}
+
+#[test]
+fn the_losses_of_a_log_are_a_lower_bound() {
+    let steps = "1 n1 send 0 7 0 !; 2 n1 send 0 8 0; 4 n1 poll 0 0 [[0,8]]";
+    Run::new("lost write", steps).tells(&["at least 1 message"], &[]);
+}
+
+#[test]
+fn remarks_of_the_proof_are_not_quoted_as_answers() {
+    let mut run = Run::new("count too high", "1 n1 add 0 1 1 !; 2 n2 read 0 null 9 !");
+    let operations = &mut run.0.findings[0].witness.as_mut().unwrap().operations;
+    operations[0].label = "add 0 1 (and others like it)".into();
+    operations[1].label = "read 0 → 9 (what was before it does not matter)".into();
+    run.tells(&["acknowledged “add 0 1” at 1.000 s (A, one of several)", "“read 0 → 9”"], &[]);
+}
+
+#[test]
+fn lasting_damage_behind_a_passing_case_is_named() {
+    let steps = format!("{FORGOTTEN}; 14 n2 add 0 2 2; 25 n3 read 0 null [1]");
+    Run::new("lost element", &steps).tells(&["n2 acknowledged “add 0 2” at 14.000 s, which"], &[]);
+    let steps = format!("{STALE}12 n1 read 0 null 7; 25 n1 read 1 null null");
+    Run::new("stale read", &steps).tells(&["counterexample: n1 answered “read 1 → nil”"], &[]);
+    Run::new("stale read", &format!("{STALE}25 n1 read 0 null null")).tells(&[], &["another case"]);
+}
+
+#[test]
+fn a_fatal_line_is_told_and_is_no_second_crash() {
+    let mut run = Run::new("fatal log line", "");
+    run.1.log_matches.push(LogMatch {
+        node: NodeId(2),
+        file: "log".into(),
+        line: 1,
+        text: "FATAL".into(),
+    });
+    run.tells(&["n2 logged at least 1 fatal line"], &[]);
+    run.0.findings[0].anomaly = "unasked exit".into();
+    run.0.findings[0].summary = "n2 exited unexpectedly, and 1 more".into();
+    run.tells(&["unexpectedly (the logs have 1 fatal line)\n"], &[]);
+}
+
+#[test]
+fn a_loss_on_one_node_names_the_nodes_without_it() {
+    let with =
+        |read| Run::new("lost element", &format!("{FORGOTTEN}; {read}; 25 n3 read 0 0 [] !"));
+    with("20 n2 read 0 0 [1]").tells(&["but n2 still had some of them"], &[]);
+    with("20 n2 read 0 0 []").tells(&[], &["still had"]);
+}
+
+#[test]
+fn an_ending_is_open_until_the_stale_node_reads_again() {
+    use tribunal_reports::known::Ending;
+    for (last, expected) in [
+        ("25 n2 read 0 null 7", (true, false)),
+        ("25 n1 read 0 null 7", (false, false)),
+        ("25 n1 read 0 null null", (false, true)),
+    ] {
+        let Run(trial, Record { history, .. }) = Run::new("stale read", &format!("{STALE}{last}"));
+        let is_wrong = Ending::of(&trial, &history, &trial.findings[0]).is_wrong;
+        assert_eq!((Ending::is_open(&trial, &history, &trial.findings[0]), is_wrong), expected);
+    }
 }

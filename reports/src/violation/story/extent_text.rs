@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::{Function, NodeId, ValueId};
+use tribunal_history::{Function, NodeId, Record, ValueId};
 
 use crate::text::{bounded_list, counted, node_list, seconds, thousands};
 use crate::violation::extent::{Course, Extent, Symptom};
@@ -34,9 +34,16 @@ pub(super) fn sentence(extent: &Extent, precedes_faults: bool) -> Option<String>
             let empty = if is_empty { " and with no value at all" } else { "" };
             format!("served {} {when}, outdated by up to {age}{empty}", count(noun))
         }
+        // No poll crosses the offsets beyond the end of a log that was cut short.
+        Symptom::Lost if extent.cases.iter().any(|call| call.function == Function::Send) => {
+            format!(
+                "acknowledged at least {} that went missing, the counted ones {when}",
+                count(puts(extent))
+            )
+        }
         Symptom::Lost => format!("acknowledged {} {when} that went missing", count(puts(extent))),
         Symptom::Duplicated => {
-            format!("took {} {when} that showed up more than once", count(puts(extent)))
+            format!("received {} {when} that later showed up more than once", count(puts(extent)))
         }
         Symptom::ReusedId => {
             format!("gave {} {when} that another request got too", count(("id", "ids")))
@@ -46,7 +53,8 @@ pub(super) fn sentence(extent: &Extent, precedes_faults: bool) -> Option<String>
         }
         Symptom::WrongTotal => {
             format!(
-                "served {} {when} with another total than the first read",
+                "served {} {when} with another total than the first read (no other kind of \
+                 wrong read is counted)",
                 count(("read", "reads"))
             )
         }
@@ -57,6 +65,16 @@ pub(super) fn sentence(extent: &Extent, precedes_faults: bool) -> Option<String>
         }
     };
     Some(format!("in all, {} {what}{}", nodes(extent), course(extent)))
+}
+
+/// The sentence about fatal log lines, which have no time in the record.
+pub(super) fn fatal_lines(record: &Record) -> Option<String> {
+    let nodes: BTreeSet<NodeId> = record.log_matches.iter().map(|it| it.node).collect();
+    let lines = counted(record.log_matches.len() as u64, "fatal line", "fatal lines");
+    (!nodes.is_empty()).then(|| {
+        let nodes = node_list(&Vec::from_iter(nodes));
+        format!("{nodes} logged at least {lines}; `tribunal logs` shows the logs among the faults")
+    })
 }
 
 /// Text such as `n2 (30) and n1 (1)`, the node with most cases first.

@@ -3,13 +3,13 @@
 use tribunal_history::{FaultFamily, FaultKind};
 
 use super::Scene;
-use crate::faults::relevance::{Evidence, RelevantFaults, is_mild};
+use crate::faults::relevance::{Evidence, RelevantFaults, erases, is_mild};
 use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView};
 use crate::released::unsynced::Unsynced;
 use crate::text::{node_list, seconds, shortened};
 
-/// Maximum number of faults in the sentence.
+/// Maximum number of faults in the sentence, apart from one that erases state.
 const TOLD_MAX: usize = 2;
 /// Maximum length of a fault's description, in characters.
 const WHAT_MAX: usize = 80;
@@ -29,8 +29,12 @@ pub(super) fn sentence(
         return Some("no fault came before the violation".into());
     }
     let mut told: Vec<_> = relevant.suspects().take(TOLD_MAX).collect();
+    if relevant.evidence == Evidence::Time && !told.iter().any(|it| erases(it)) {
+        told.extend(relevant.suspects().find(|it| erases(it)));
+    }
     // A run may need an old fault only to choose its leader. The row of faults still names it.
-    if told.get(1).is_some_and(|it| it.ended.is_some_and(|ended| ended < scene.from)) {
+    let is_old = |it: &&FaultView<'_>| it.ended.is_some_and(|ended| ended < scene.from);
+    if relevant.evidence == Evidence::Needed && told.get(1).is_some_and(is_old) {
         told.truncate(1);
     }
     if told.is_empty() {
@@ -80,10 +84,11 @@ fn clause(view: &FaultView<'_>, nodes: u16) -> Option<String> {
     })
 }
 
+/// The record has the time at which a node was found ready. It may have served earlier.
 fn restarts(view: &FaultView<'_>) -> String {
     let down = view.still_down();
     match view.returns.iter().filter_map(|it| it.1).max() {
-        Some(last) if down.is_empty() => format!(", until the restart at {}", seconds(last)),
+        Some(last) if down.is_empty() => format!(", with a restart by {}", seconds(last)),
         _ if down.is_empty() || view.record.healed.is_some() => String::new(),
         _ => format!(", and {} did not come back", node_list(&down)),
     }

@@ -12,8 +12,9 @@ const LEADERSHIPS_MAX: usize = 64;
 /// Shortest overlap that is told although no answer of the story fell into it.
 const OVERLAP_MIN: Nanos = Nanos::from_secs(1);
 
-/// Two leaders of one group while the violation came about.
-pub(super) fn two_leaders(record: &Record, scene: &Scene) -> Option<String> {
+/// Two leaders of one group while the violation came about. Only a simulation sees each change of
+/// a role; a live node may step down and not answer the question for its role.
+pub(super) fn two_leaders(record: &Record, scene: &Scene, is_simulated: bool) -> Option<String> {
     let end = |it: &Leadership| it.until.unwrap_or(Nanos::MAX);
     let mut all = leaderships(&record.node_events);
     all.retain(|it| it.from <= scene.at && end(it) >= scene.from);
@@ -29,9 +30,15 @@ pub(super) fn two_leaders(record: &Record, scene: &Scene) -> Option<String> {
     });
     let (_, old, new, until) = overlaps.max_by_key(|it| it.0)?;
     let until = if until == Nanos::MAX { "the run ended".into() } else { seconds(until) };
+    let rival = match is_simulated {
+        true => format!("was leader too by its last report: two leaders until {until}"),
+        false => format!(
+            "had last reported the same; that report stood until {until}, but may have been \
+             outdated"
+        ),
+    };
     Some(format!(
-        "{} reported itself leader at {}, while {} was leader too by its last report: two leaders \
-         until {until}",
+        "{} reported itself leader at {}, while {} {rival}",
         Past::of(record, new.node, new.from).subject(),
         seconds(new.from),
         old.node,
@@ -94,7 +101,7 @@ impl Past {
 
     fn subject(&self) -> String {
         match self.restarted {
-            Some(at) => format!("{} came back at {} and", self.node, seconds(at)),
+            Some(at) => format!("{} was back by {} and", self.node, seconds(at)),
             None => self.node.to_string(),
         }
     }
