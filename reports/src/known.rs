@@ -5,8 +5,9 @@ mod signature;
 mod stored;
 
 pub use crate::ci::junit::listing_junit;
+pub use crate::violation::extent::ending::Ending;
 pub(crate) use listed::{LISTED_MAX, sentences};
 pub use listed::{ListedFinding, Novelty};
-pub use signature::{Persistence, Signature};
-pub(crate) use stored::is_of_comparison;
+pub use signature::{Damage, Persistence, Signature};
 pub use stored::{Sighting, is_known, mark_known, set_status_apart, status_apart, unmark_known};
+pub(crate) use stored::{is_of_comparison, unmarked_details};

@@ -77,6 +77,7 @@ fn add(cli: &Cli, run: &str, note: &str, may_hide_others: bool) -> Result<(), Fa
 
 fn list(cli: &Cli) {
     let known = cli.known.loaded();
+    known.misspellings().iter().for_each(|it| output::progress(format!("warning: {it}")));
     let entries = known.with_nights();
     if cli.format == Format::Json {
         let rows = entries.iter().map(|(entry, nights)| json!({"entry": entry, "nights": nights}));

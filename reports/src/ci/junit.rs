@@ -177,7 +177,7 @@ fn batch_suites(
 
 /// Marks the problems in a suite as skipped, except missed thresholds, which always count.
 fn accepted(mut suite: TestSuite) -> TestSuite {
-    (suite.tests, suite.failures, suite.errors) = (0, 0, 0);
+    (suite.tests, suite.failures, suite.errors, suite.skipped) = (0, 0, 0, 0);
     for case in std::mem::take(&mut suite.test_cases) {
         suite.add_test_case(skipped(case, "accepted by --fail-on"));
     }

@@ -24,6 +24,29 @@ impl Persistence {
     }
 }
 
+/// Harm to the data of a run, which the name of its violation may not tell.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Damage {
+    /// Acknowledged elements are gone.
+    Missing,
+    /// Elements came out more often than they were put in.
+    Duplicated,
+    /// A final read lacks an acknowledged change.
+    Outdated,
+}
+
+impl Damage {
+    /// Name in files and outputs.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Damage::Missing => "missing",
+            Damage::Duplicated => "duplicated",
+            Damage::Outdated => "outdated",
+        }
+    }
+}
+
 /// Facts about a violation, without its keys, nodes and times.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Signature {
@@ -35,6 +58,9 @@ pub struct Signature {
     pub anomaly: String,
     /// `None` if the record does not tell.
     pub course: Option<Persistence>,
+    /// Damage in the whole run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub damage: Vec<Damage>,
     /// Names of the faults that began before it, in order of the alphabet.
     pub after: Vec<String>,
     /// Message of a crash.
@@ -49,6 +75,10 @@ impl fmt::Display for Signature {
             write!(f, ": {}", self.anomaly)?;
         }
         self.course.iter().try_for_each(|course| write!(f, ", {}", course.name()))?;
+        if !self.damage.is_empty() {
+            let names: Vec<_> = self.damage.iter().map(|it| it.name()).collect();
+            write!(f, ", with {} data", names.join(" and "))?;
+        }
         self.message.iter().try_for_each(|message| write!(f, " “{message}”"))
     }
 }

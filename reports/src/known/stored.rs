@@ -61,6 +61,11 @@ pub fn mark_known(finding: &mut Finding) {
     finding.details.push(KNOWN_DETAIL.to_owned());
 }
 
+/// Details of a finding without that record.
+pub(crate) fn unmarked_details(finding: &Finding) -> Vec<&str> {
+    finding.details.iter().map(String::as_str).filter(|line| *line != KNOWN_DETAIL).collect()
+}
+
 /// Removes these records from all violations of a run.
 pub fn unmark_known(trial: &mut Trial) {
     trial.findings.iter_mut().for_each(|it| it.details.retain(|line| line != KNOWN_DETAIL));

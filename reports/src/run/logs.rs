@@ -2,6 +2,7 @@
 
 use tribunal_history::{LogExcerpt, LogMatch, NodeEvent, NodeState, Record, Trial};
 
+use crate::known::unmarked_details;
 use crate::text::{clean, counted, seconds, thousands};
 
 /// Maximum number of log files in a report.
@@ -123,9 +124,9 @@ pub(crate) fn last_lines(trial: &Trial, record: &Record) -> Vec<String> {
         }
         _ => None,
     });
-    let check =
-        trial.findings.iter().find(|it| it.anomaly == "failed check" && !it.details.is_empty());
-    let output = check.map(|it| it.details.join("\n"));
+    let mut checks = trial.findings.iter().filter(|it| it.anomaly == "failed check");
+    let check = checks.find(|it| !unmarked_details(it).is_empty());
+    let output = check.map(|it| unmarked_details(it).join("\n"));
     let check =
         check.map(|it| format!("Last lines of {}:", clean(&it.checker, 60))).zip(output.as_deref());
     let error = || {

@@ -5,6 +5,7 @@
 
 mod answers;
 mod elements;
+pub(crate) mod ending;
 mod outages;
 
 use std::collections::BTreeSet;
@@ -194,6 +195,10 @@ impl<'a> Calls<'a> {
         if history.len() > EVENTS_MAX || lists.map(<[_]>::len).sum::<usize>() > ELEMENTS_MAX {
             return None;
         }
+        Some(Calls::of_any_size(trial, history))
+    }
+
+    fn of_any_size(trial: &Trial, history: &'a History) -> Calls<'a> {
         let mut all = history.calls();
         for call in all.iter_mut().filter(|call| call.result().is_some()) {
             call.node = history.answered_by(call.completed).or(call.node);
@@ -204,7 +209,7 @@ impl<'a> Calls<'a> {
             (Some(at), Some(last)) if last.invoked_at < at => began(Phase::Recovery),
             (at, _) => at,
         };
-        Some(Calls { all, history, final_reads })
+        Calls { all, history, final_reads }
     }
 
     fn is_final(&self, call: &Call) -> bool {

@@ -1,5 +1,6 @@
 //! Known findings: their file, and the commands that read it.
 
+mod damage;
 mod defects;
 
 use std::fs;
@@ -51,6 +52,10 @@ impl Project {
     fn has_green_junit(&self, folder: &str) {
         let xml = self.read(&format!("{folder}/junit.xml"));
         assert!(xml.contains("<skipped") && xml.contains("ticket 7"), "{xml}");
+        for suite in xml.split("<testsuite ").skip(1) {
+            let count = suite.matches("<skipped").count();
+            assert!(suite.contains(&format!(" skipped=\"{count}\"")), "{suite}");
+        }
         assert!(!xml.contains("<failure") && !xml.contains("<error"), "{xml}");
     }
 }
@@ -168,6 +173,22 @@ fn the_file_is_found_beside_the_project_file() {
     project.0.file("ci/known-findings.toml", ENTRY);
     project.stale("run --project ci/tribunal.toml").exits(0).prints("Known finding");
     project.has_green_junit("store/latest");
+}
+
+#[test]
+fn the_list_warns_of_slips_and_reads_a_bare_day() {
+    let entry = ENTRY.replace("stale read", "stale-read");
+    let text = format!("{entry}after = ['partion', 'rotate']\nfirst-seen = 2020-01-02");
+    let listed = Project::knowing(&text).call("known list").exits(0).prints("first 2020-01-02");
+    let listed = listed.prints("mean 'stale read'?").prints("mean 'partition'?");
+    assert!(!listed.stderr.contains("rotate"));
+}
+
+#[test]
+fn nothing_is_added_to_a_list_in_brackets() {
+    let project = Project::knowing("finding = []");
+    project.stale("run --seed 3").exits(1);
+    project.call("known add --note open").exits(64).prints("as a table [[finding]]");
 }
 
 #[test]

@@ -1,8 +1,11 @@
 //! Search behind violations that the claim forbids, and that the user knows already.
 
-use tribunal_checkers::Budget;
-use tribunal_history::{Finding, Nanos, Record};
+use std::collections::BTreeSet;
 
+use tribunal_checkers::Budget;
+use tribunal_history::{Finding, Nanos, Record, Verdict};
+
+use super::lasting::LINEARIZABLE;
 use super::obligations::Obligations;
 use super::sorted::make_unknown;
 use super::standing::{Circumstances, Standing};
@@ -38,6 +41,23 @@ impl Circumstances {
 }
 
 impl Obligations {
+    /// Whether the reads at these positions fit the changes of their keys. Only the checker of
+    /// linearizability judges that; for others the result is *valid*.
+    #[doc(hidden)]
+    pub fn judge_reads(
+        &self,
+        (checker, reads): (&str, &BTreeSet<u32>),
+        record: &Record,
+        circumstances: &Circumstances,
+        budget: &Budget<'_>,
+    ) -> Verdict {
+        let mut searches = self.searches(self.excuses(record, circumstances), budget);
+        let search = searches.find(|it| it.checker.name() == checker && it.is_ours());
+        search
+            .filter(|_| checker == LINEARIZABLE)
+            .map_or(Verdict::Valid, |it| it.judge_reads(reads))
+    }
+
     /// Violations that the checker of this name would report if the claim allowed `set_aside`.
     #[doc(hidden)]
     pub fn behind(

@@ -8,6 +8,7 @@
 mod excerpt;
 mod final_values;
 mod hidden;
+mod last_reads;
 
 use tribunal_checkers::{Budget, Checker};
 use tribunal_history::{

@@ -1,7 +1,7 @@
 //! One known finding, and the violations that it covers.
 
 use serde::{Deserialize, Serialize};
-use tribunal_reports::known::{Persistence, Sighting, Signature};
+use tribunal_reports::known::{Damage, Persistence, Sighting, Signature};
 
 use super::message;
 
@@ -17,6 +17,9 @@ pub struct KnownEntry {
     pub(crate) property: String,
     pub(crate) anomaly: String,
     pub(crate) course: Option<Persistence>,
+    /// Kinds of damage that the run may have.
+    #[serde(default)]
+    pub(crate) damage: Vec<Damage>,
     /// Faults that must all have begun.
     #[serde(default)]
     pub(crate) needs: Vec<String>,
@@ -27,6 +30,7 @@ pub struct KnownEntry {
     /// Whether a run passes although the search behind this violation is incomplete.
     #[serde(default)]
     pub(crate) may_hide_others: bool,
+    #[serde(default, deserialize_with = "super::file::day")]
     pub(crate) first_seen: Option<String>,
 }
 
@@ -41,6 +45,7 @@ impl KnownEntry {
             && (self.anomaly == seen.anomaly || is_crash)
             // A bug that lasts is ended by chance in some runs, for example by the next restart.
             && (self.course == seen.course || seen.course != Some(Persistence::Lasting))
+            && seen.damage.iter().all(|it| self.damage.contains(it))
             && self.has_its_faults(&seen.after)
             && self.message.as_ref().is_none_or(says)
     }
@@ -52,9 +57,10 @@ impl KnownEntry {
 
     /// The signature in words.
     pub fn title(&self) -> String {
-        let KnownEntry { system, property, anomaly, course, message, .. } = self.clone();
+        let KnownEntry { system, property, anomaly, course, damage, message, .. } = self.clone();
         let after = Vec::new();
-        let mut title = Signature { system, property, anomaly, course, after, message }.to_string();
+        let mut title =
+            Signature { system, property, anomaly, course, damage, after, message }.to_string();
         for (word, faults, joint) in
             [("needs", &self.needs, " and "), ("after", &self.after, " or ")]
         {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use toml::Spanned;
 
 use super::{BYTES_MAX, KnownEntry, KnownFindings, NO_CRASH};
@@ -31,6 +31,14 @@ pub(super) fn entries(path: &Path, text: &str) -> Result<Vec<KnownEntry>, Failur
         entry.get_ref().check().map_err(|failure| at(entry.span().start, failure))?;
     }
     Ok(file.finding.into_iter().map(Spanned::into_inner).collect())
+}
+
+/// Reads a day with or without quotes. [`KnownEntry::check`] refuses all other values.
+pub(super) fn day<'de, D: Deserializer<'de>>(input: D) -> Result<Option<String>, D::Error> {
+    Ok(Some(match toml::Value::deserialize(input)? {
+        toml::Value::Datetime(day) => day.to_string(),
+        other => other.as_str().unwrap_or_default().to_owned(),
+    }))
 }
 
 impl KnownEntry {
@@ -62,12 +70,14 @@ impl KnownEntry {
             let names: Vec<String> = names.iter().map(|name| string(name)).collect();
             (!names.is_empty()).then(|| format!("[{}]", names.join(", ")))
         };
+        let damage: Vec<_> = self.damage.iter().map(|it| it.name().to_owned()).collect();
         let keys = [
             ("note", Some(string(&self.note))),
             ("system", Some(string(&self.system))),
             ("property", Some(string(&self.property))),
             ("anomaly", Some(string(&self.anomaly))),
             ("course", self.course.map(|it| string(it.name()))),
+            ("damage", list(&damage)),
             ("needs", list(&self.needs)),
             ("after", list(&self.after)),
             ("message", self.message.as_deref().map(string)),
@@ -100,7 +110,11 @@ impl KnownFindings {
             let message = format!("{} would exceed {} KiB", path.display(), BYTES_MAX >> 10);
             return Err(usage(message, "remove the entries of fixed bugs"));
         }
-        entries(path, &text)?;
+        // Both parts are valid, so only a list in brackets keeps them from being joined.
+        entries(path, &text).map_err(|_| {
+            let message = format!("cannot add to the list `finding = [...]` in {}", path.display());
+            usage(message, "remove it, and write each of its entries as a table [[finding]]")
+        })?;
         Ok(text)
     }
 }

@@ -49,7 +49,7 @@ fn unknown_anomalies(claim: &Claim) -> Vec<String> {
 
 /// Every anomaly that a run can report, alone and after the name of its checker. One claim serves
 /// many workloads, so the anomalies of all objects count.
-fn anomalies(claim: &Claim) -> BTreeSet<String> {
+pub(crate) fn anomalies(claim: &Claim) -> BTreeSet<String> {
     let promises = claim.rungs.iter().map(|level| level.promise);
     let promises = promises.chain([Promise::Linearizable, Promise::EndsWithin(1)]);
     let of_promise = |promise| Object::ALL.iter().filter_map(move |it| judge_of(*it, promise));

@@ -7,9 +7,6 @@ use tribunal_history::{Call, Completion, Function, Nanos, Value, ValueId};
 use super::{Calls, Course, Extent, Symptom, ended};
 use crate::figures::stale_reads::staleness;
 
-/// Age from which an outdated final read is more than the usual delay of a replica.
-const LASTING_AGE: Nanos = Nanos::from_secs(1);
-
 pub(super) fn stale(calls: &Calls<'_>) -> Option<Extent> {
     let values = calls.history.values();
     // A compare-and-set also reads.
@@ -57,7 +54,7 @@ fn of_reads(calls: &Calls<'_>, symptom: Symptom, mut reads: Vec<(Call, Nanos)>) 
     let mut behind = BTreeMap::new();
     for (call, age) in &reads {
         if *age > Nanos::ZERO {
-            stays.insert((call.node, call.key), calls.is_final(call) && *age >= LASTING_AGE);
+            stays.insert((call.node, call.key), calls.is_final(call));
             behind.insert(call.node, call.invoked);
             continue;
         }

@@ -20,6 +20,8 @@ struct Collection<'a> {
     taken: BTreeMap<ValueId, u32>,
     /// Last operation that found the queue empty.
     emptied: Option<&'a Call>,
+    /// Largest number of elements that dequeues and drains of unknown outcome have taken.
+    taken_unseen: usize,
     removed: BTreeSet<ValueId>,
     /// Whether another operation may have replaced elements.
     is_overwritten: bool,
@@ -37,6 +39,30 @@ pub(super) fn lost(calls: &Calls<'_>) -> Option<Extent> {
         }
     }
     Extent::of(Symptom::Lost, cases, course)
+}
+
+/// Course of the losses that neither an unknown outcome nor an earlier stale read explains; `None`
+/// if there are none.
+pub(super) fn unexplained_loss(calls: &Calls<'_>) -> Option<Course> {
+    let mut reads = Vec::new();
+    for collection in collections(calls)?.values().filter(|it| !it.is_overwritten) {
+        let values = calls.history.values();
+        reads.extend(collection.unpolled(values).into_iter().map(|(_, poll)| poll));
+        let missing = collection.missing(calls);
+        if missing.len() <= collection.taken_unseen {
+            continue;
+        }
+        // A read that is only stale lacks the later elements too.
+        let last = collection.reads.last().and_then(|it| values.list(it.1)).unwrap_or_default();
+        let shown: BTreeSet<_> = last.iter().chain(collection.taken.keys()).collect();
+        let kept = collection.puts.iter().filter(|(_, element)| shown.contains(element));
+        let newest = kept.map(|(put, _)| put.invoked).max();
+        let lost =
+            missing.iter().filter(|it| calls.is_final(it.1) || Some(it.0.completed) < newest);
+        reads.extend(lost.map(|(_, read)| *read));
+    }
+    let lasts = reads.into_iter().map(|read| calls.is_final(read)).max()?;
+    Some(if lasts { Course::Lasting } else { Course::NotKnown })
 }
 
 pub(super) fn duplicated(calls: &Calls<'_>) -> Option<Extent> {
@@ -127,6 +153,8 @@ impl<'a> Collection<'a> {
                 }
                 self.emptied = Some(call);
             }
+            (Dequeue, None) => self.taken_unseen = self.taken_unseen.saturating_add(1),
+            (Drain, None) => self.taken_unseen = usize::MAX,
             (Remove, _) => self.removed.extend([call.argument]),
             (Function::Write | Function::Put | Function::Cas | Function::Delete, _) => {
                 self.is_overwritten = true;

@@ -34,6 +34,7 @@ fn run_logging(project: &Project, lines: &str) -> Ended {
 nodes = {{ min = 1, max = 1, default = 1 }}
 cluster = "process"
 ports = {{ client = 7400 }}
+options = {{ password = "sesame" }}
 client = {{ port = "client", speaks = "redis" }}
 workload = [{{ name = "plain", object = "register", functions = {{ read = 1, write = 1 }} }}]
 claim = [{{ promise = "linearizable", faults = ["pause"] }}]
@@ -46,7 +47,7 @@ fatal = ["panicked at"]
 "#
     );
     project.0.file("system.toml", &system);
-    project.call("run --system ./ --nemesis none --rate 50 --time-limit 1s --seed 1")
+    project.call("run --system ./ --nemesis none --rate 50 --time-limit 1s --seed 1 --option password=sesame")
 }
 
 #[test]
@@ -55,9 +56,9 @@ fn slow_test_a_known_panic_hides_none_with_another_reason() {
     if !has_program("python3") {
         return;
     }
-    let (project, panic) = (Project::new(), |why| format!("panicked at log.rs:7:\n{why}\n"));
+    let (project, panic) = (Project::new(), |why| format!("panicked at sesame log.rs:7:\n{why}\n"));
     run_logging(&project, &panic("index 5 is missing")).exits(1);
-    project.call("known add --note open").exits(0).prints("log.rs:#: index # is missing");
+    project.call("known add --note open").exits(0).prints("SECRET log.rs:#: index # is missing");
     let same = panic("index 812 is missing");
     run_logging(&project, &same).exits(0);
     run_logging(&project, &(same.clone() + &panic("term went back"))).exits(1).prints("went back");

@@ -7,6 +7,7 @@
 use std::cell::Cell;
 use std::ops::ControlFlow;
 
+use tribunal_checkers::Budget;
 use tribunal_history::{Amendment, Call, Finding, Function, NodeEvent, NodeState, Record, Verdict};
 
 use super::excerpt::{Excerpt, only_reads};
@@ -15,6 +16,8 @@ use crate::judge::lasting::{LINEARIZABLE, NOTHING_INVENTED, SearchMethod, names_
 
 /// Largest number of events and states in the checks after answers were taken back.
 const WORK_MAX: u64 = 2_000_000;
+/// Largest number of states in one such check behind a known finding, which each run repeats.
+const KNOWN_STATES_MAX: u64 = 200_000;
 /// Names that checkers give to a value which no operation wrote.
 const INVENTIONS: [&str; 3] = ["value from nowhere", "element from nowhere", "unexpected element"];
 /// Names that an invented value of a counter can get.
@@ -211,7 +214,11 @@ impl<'a> HiddenSearch<'a> {
     fn take_answers_back(&self, mut part: Excerpt) -> Hidden {
         let Search { checker, budget, .. } = *self.search;
         let mut is_amended = false;
-        while let Some(mut found) = part.check(checker, budget) {
+        let is_known = !self.search.excuses.circumstances.set_aside.is_empty();
+        let brief = Budget { states: budget.states.min(KNOWN_STATES_MAX), ..*budget };
+        while let Some(mut found) =
+            part.check(checker, if is_known && is_amended { &brief } else { budget })
+        {
             match found.verdict {
                 Verdict::Valid => return Hidden::Nothing,
                 Verdict::Unknown if (budget.stop)() => return Hidden::Exhausted(found),

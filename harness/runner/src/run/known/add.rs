@@ -50,6 +50,7 @@ pub fn add_known(
     let (record, _) = folder.shown_record(&trial).map_err(|it| unreadable(it.to_string()))?;
     let obligations = obligations(&trial, &record);
     let circumstances = Circumstances::new(&trial, folder.disturbances().unwrap_or_default());
+    context.say("searching behind the violations, for at most 2 min");
     let began = Instant::now();
     let comparer = Comparer {
         record: &record,
@@ -90,7 +91,7 @@ fn obligations(trial: &Trial, record: &Record) -> Option<Obligations> {
 }
 
 fn entry(trial: &Trial, seen: Signature, note: &str, may_hide_others: bool) -> KnownEntry {
-    let Signature { system, property, anomaly, course, after, message } = seen;
+    let Signature { system, property, anomaly, course, damage, after, message } = seen;
     let needs_none =
         trial.removals.iter().any(|it| it.removed == Removed::AllFaults && it.violation_stays);
     // Only an experiment shows that a fault is needed. Otherwise any of them may be the cause.
@@ -107,6 +108,7 @@ fn entry(trial: &Trial, seen: Signature, note: &str, may_hide_others: bool) -> K
         property,
         anomaly,
         course,
+        damage,
         needs,
         after,
         message,

@@ -6,11 +6,11 @@ use tribunal_checkers::Budget;
 use tribunal_engine::{
     Circumstances, Obligations, PROGRESS, RunFolder, SetAside, doubt_after_loss,
 };
-use tribunal_history::{GateKind, Nanos, Record, Trial, Verdict};
-use tribunal_reports::known::{Sighting, Signature, is_known, mark_known};
+use tribunal_history::{Finding, GateKind, Nanos, Record, Trial, Verdict};
+use tribunal_reports::known::{Ending, Persistence, Sighting, Signature, is_known, mark_known};
 
 use super::survivors::judge_by_survivors;
-use super::violation::{Violation, faults_until, shown};
+use super::violation::{Violation, faults_until, is_about_data, shown};
 use crate::known::{EXIT, KnownEntry, KnownFindings, NO_CRASH, message};
 
 /// Largest number of searches of one checker. Each sets a further anomaly aside.
@@ -67,13 +67,25 @@ impl Comparer<'_> {
         violations: &mut Vec<Violation>,
     ) -> bool {
         let Some((obligations, circumstances)) = self.checks else { return false };
+        let history = &self.record.history;
+        let reads = Ending::last_reads(trial, history);
+        let end =
+            obligations.judge_reads((property, &reads), self.record, circumstances, self.budget);
+        let lasting = (end == Verdict::Invalid).then_some(Persistence::Lasting);
+        let mut knows_end = true;
+        for own in violations.iter_mut().filter(|it| it.signature.property == property) {
+            own.signature.course = lasting.or(own.signature.course);
+            knows_end &=
+                end != Verdict::Unknown || own.signature.course == Some(Persistence::Lasting);
+            knows_end &= !is_about_data(&own.finding) || Ending::is_measurable(history);
+        }
         let (mut searched, mut is_complete) = (Vec::new(), false);
         for _ in 0..SEARCHES_MAX {
             let own =
                 violations.iter().map(|it| &it.signature).filter(|it| it.property == property);
             let set_aside = self.set_aside(known, own);
             if set_aside == searched {
-                return is_complete;
+                return is_complete && knows_end;
             }
             let behind =
                 obligations.behind((property, &set_aside), self.record, circumstances, self.budget);
@@ -81,7 +93,8 @@ impl Comparer<'_> {
             searched = set_aside;
             let proven = behind.proven.into_iter().map(|it| (it.clone(), it));
             for (found, finding) in proven.chain(behind.doubted) {
-                let signature = Violation::new(trial, self.record, found).signature;
+                let mut signature = Violation::new(trial, self.record, found).signature;
+                signature.course = lasting.or(signature.course);
                 if violations.iter().all(|it| it.signature != signature) {
                     violations.push(Violation { finding, signature });
                 }
@@ -107,6 +120,17 @@ impl Comparer<'_> {
             *since = time.min(*since);
         }
         earliest.into_iter().map(|(anomaly, since)| SetAside { anomaly, since }).collect()
+    }
+
+    /// Whether wrong reads may have gone on where no final read looked.
+    fn has_open_end(&self, trial: &Trial, violation: &Finding) -> bool {
+        let reads = Ending::last_reads_of_growing(trial, &self.record.history);
+        let asked = (violation.checker.as_str(), &reads);
+        Ending::is_open(trial, &self.record.history, violation)
+            || self.checks.is_some_and(|(obligations, circumstances)| {
+                obligations.judge_reads(asked, self.record, circumstances, self.budget)
+                    != Verdict::Valid
+            })
     }
 
     /// Marks the known violations of a judged run, and adds those that they hid. `was_stopped` says
@@ -144,6 +168,17 @@ impl Comparer<'_> {
             let figure = format!("incomplete for {property}, so they may hide others");
             let remedy = "to accept that, set may-hide-others = true in their entries";
             trial.gates.push(super::search_gate().check(false, figure, remedy));
+        }
+        let may_last = |it: &Violation| {
+            known.covering(&it.signature).all(|it| it.course != Some(Persistence::Lasting))
+                && is_about_data(&it.finding)
+                && self.has_open_end(trial, &it.finding)
+        };
+        if violations.iter().any(may_last) {
+            let gate = GateKind::Other("end of the known finding".into());
+            let figure = "not seen: a node gave no right read after its last wrong one";
+            let remedy = "if the bug may last, set course = \"lasting\" in its entries";
+            trial.gates.push(gate.check(false, figure, remedy));
         }
         if was_stopped {
             let gate = GateKind::Other("load after the known finding".into());

@@ -5,6 +5,7 @@ use tribunal_engine::{RunFolder, set_expected_apart};
 use tribunal_history::{Finding, LogMatch, Nanos, NodeEvent, NodeId, NodeState, Record, Trial};
 
 use super::violation::Violation;
+use crate::passwords::is_secret_name;
 
 /// Longest time between a fatal line and the exit that it announces.
 const DYING_TIME: Nanos = Nanos::from_secs(2);
@@ -47,7 +48,7 @@ pub(super) fn crashes(
         let finding =
             set_expected_apart(vec![finding], record, &trial.claim, is_planted).0.pop()?;
         let mut crash = Violation::new(trial, record, finding);
-        crash.signature.message = Some(without_folder(message, folder));
+        crash.signature.message = Some(without_secrets(without_folder(message, folder), trial));
         Some(crash)
     });
     forbidden.collect()
@@ -80,4 +81,10 @@ fn without_folder(message: String, folder: Option<&RunFolder>) -> String {
         Some(path) => message.replace(&*path.to_string_lossy(), "RUN"),
         None => message,
     }
+}
+
+/// Users commit the message with its entry.
+fn without_secrets(message: String, trial: &Trial) -> String {
+    let secrets = trial.plan.options.iter().filter(|(name, value)| is_secret_name(name, value));
+    secrets.fold(message, |message, (_, value)| message.replace(value, "SECRET"))
 }

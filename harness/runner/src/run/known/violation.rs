@@ -1,8 +1,9 @@
 //! A violation with its signature.
 
+use tribunal_cluster::commands::FAILED_CHECK;
 use tribunal_engine::{PROGRESS, RunFolder};
 use tribunal_history::{Finding, Injection, Nanos, Record, Trial};
-use tribunal_reports::known::{Persistence, Signature};
+use tribunal_reports::known::{Ending, Persistence, Signature};
 use tribunal_reports::{Course, extent};
 
 use super::crashes::crashes;
@@ -15,16 +16,28 @@ pub(super) struct Violation {
 
 impl Violation {
     pub(super) fn new(trial: &Trial, record: &Record, finding: Finding) -> Violation {
+        let ending = match is_about_data(&finding) {
+            true => Ending::of(trial, &record.history, &finding),
+            false => Ending::default(),
+        };
+        let lasting = ending.is_wrong.then_some(Persistence::Lasting);
         let signature = Signature {
             system: trial.plan.system.clone(),
             property: finding.checker.clone(),
             anomaly: finding.anomaly.clone(),
-            course: course(trial, record, &finding),
+            course: lasting.or_else(|| course(trial, record, &finding)),
+            damage: ending.damage,
             after: faults_until(record, finding.at.unwrap_or(Nanos::MAX)),
             message: None,
         };
         Violation { finding, signature }
     }
+}
+
+/// Whether the checker judges operations, so that its violation can hide damage to the data.
+pub(super) fn is_about_data(finding: &Finding) -> bool {
+    ![NO_CRASH, "one-leader", "invariants"].contains(&finding.checker.as_str())
+        && ![PROGRESS, FAILED_CHECK].contains(&finding.anomaly.as_str())
 }
 
 /// The violations among the findings of a run, with each crash by itself.
