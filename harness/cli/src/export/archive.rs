@@ -31,11 +31,6 @@ pub(super) struct ArchiveArgs {
     program_version: Vec<String>,
 }
 
-fn nearest_known_file() -> Option<PathBuf> {
-    let here = std::env::current_dir().ok()?;
-    here.ancestors().map(|it| it.join("known-findings.toml")).find(|it| it.is_file())
-}
-
 /// Writes the archive, and says what it holds.
 pub(super) fn write(
     cli: &Cli,
@@ -50,7 +45,7 @@ pub(super) fn write(
         include: args.include.clone(),
         exclude: args.exclude.clone(),
         versions: args.program_version.clone(),
-        known: nearest_known_file(),
+        known: cli.known.path().filter(|it| it.is_file()),
     };
     let done = archive(&cli.context(), &settings, run)?;
     if cli.format == Format::Json {

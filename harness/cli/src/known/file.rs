@@ -37,7 +37,7 @@ impl KnownFile {
     }
 
     /// Path of the file, which may not exist yet; `None` if the user wants none.
-    pub(super) fn path(&self) -> Option<PathBuf> {
+    pub(crate) fn path(&self) -> Option<PathBuf> {
         if let Some(named) = &self.known_findings {
             return (named != Path::new("none")).then(|| named.clone());
         }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_engine::RunFolder;
 use tribunal_history::Status;
 use tribunal_reports::partition_totals;
 
@@ -43,7 +44,19 @@ impl RunningBatch<'_> {
         for (number, done) in ended {
             done.into_iter().for_each(|done| self.keep_if_news(number, &done));
         }
+        if self.failed > 0 && !self.settings.batch.keep_going {
+            self.make_last_run_latest();
+        }
         result
+    }
+
+    /// Points `latest` to the run that failed last in order, which may not have started last.
+    fn make_last_run_latest(&self) {
+        let store = &self.context.store;
+        let last = self.batch.runs.last().map(|run| RunFolder::find(store, &run.line.run_id));
+        if let Some(Err(error)) = last.and_then(Result::ok).map(|it| it.make_latest(store)) {
+            self.context.say(format!("warning: {error}"));
+        }
     }
 
     fn start_and_evaluate(
