@@ -167,6 +167,7 @@ fn live(
         .ok_or_else(|| usage(format!("{id} has no such violation"), "see its report"))?;
     context.say(format!("{id} fails: {target}; shrinking"));
     let mut oracle = LiveRuns::new(context, settings, &prepared, Effort::new(budget, target))?;
+    oracle.keep_course_of(&stored.trial, &record);
     let smallest = schedule::shrink_live(&mut oracle, &original, &failed);
     let (run, fatal, effort) = oracle.finish(smallest.as_ref().map(|it| &it.candidate));
     let Some((smallest, run)) = smallest.zip(run) else {

@@ -2,7 +2,8 @@
 
 use tribunal_engine::RunFolder;
 use tribunal_history::{Nanos, Record, RunPlan, Status, Trial, Verdict};
-use tribunal_reports::known::is_known;
+use tribunal_reports::known::{Sighting, is_known};
+use tribunal_reports::{Course, extent};
 
 use super::{Answer, Effort, FailedRun, Oracle, Stopped};
 use crate::context::Context;
@@ -35,6 +36,7 @@ pub(in crate::shrink) struct LiveRuns<'a> {
     /// The last failed run of each candidate. One of them becomes the result.
     examples: Vec<(RunPlan, FinishedRun)>,
     failed: u64,
+    must_last: bool,
     /// The store's `latest` before the first run.
     latest: Option<RunFolder>,
 }
@@ -58,7 +60,21 @@ pub(in crate::shrink) fn failure_in(
     counts.then(|| FailedRun::of(first, record, &trial.phases))
 }
 
+/// Whether a violation of this checker is still there at the end of the run.
+fn lasts(trial: &Trial, record: &Record, target: &FailureKind) -> bool {
+    let mut own = trial.violations().filter(|it| it.checker == target.checker);
+    own.any(|it| extent(trial, record, it).course == Course::Lasting)
+}
+
 impl<'a> LiveRuns<'a> {
+    /// Lets only lasting violations count, if the original has one and was compared with known
+    /// findings. Its course may be all that sets it apart from them.
+    pub(in crate::shrink) fn keep_course_of(&mut self, original: &Trial, record: &Record) {
+        self.must_last = Sighting::of_trial(original).next().is_some()
+            && lasts(original, record, &self.effort.target);
+        self.settings.stop_on_violation &= !self.must_last;
+    }
+
     /// # Errors
     /// As [`Pool::new`].
     pub(in crate::shrink) fn new(
@@ -82,6 +98,7 @@ impl<'a> LiveRuns<'a> {
             fatal: None,
             examples: Vec::new(),
             failed: 0,
+            must_last: false,
             latest,
         })
     }
@@ -117,7 +134,9 @@ impl<'a> LiveRuns<'a> {
         done: FinishedRun,
     ) -> Result<Option<FailedRun>, Failure> {
         self.effort.runs += 1;
-        if let Some(failed) = failure_in(&done.trial, &done.record, &self.effort.target) {
+        if let Some(failed) = failure_in(&done.trial, &done.record, &self.effort.target)
+            && (!self.must_last || lasts(&done.trial, &done.record, &self.effort.target))
+        {
             self.announce(candidate, "fails");
             self.failed += 1;
             self.keep_examples(&|other| other != candidate);
