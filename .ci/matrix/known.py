@@ -46,7 +46,7 @@ class Project:
 
     def call(self, *words: str) -> int:
         with (self.folder / "output").open("a") as out:
-            command = [self.program, *words]
+            command = [str(self.program), *words]
             return subprocess.call(
                 command, cwd=self.folder, stdout=out, stderr=out, timeout=TIMEOUT_SECONDS
             )
