@@ -208,15 +208,18 @@ mod tests {
         let completed = r#"
             words=("$@")
             complete() { :; }
-            eval "$SCRIPT"
+            source "$SCRIPT"
             COMP_LINE="${words[*]}"
             COMP_WORDS=(${COMP_LINE//[:=]/ : })
             COMP_POINT=${#COMP_LINE} COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
             _tribunal_lists tribunal "${COMP_WORDS[-1]}" "${COMP_WORDS[-2]}"
             printf '%s\n' "${COMPREPLY[@]}"
         "#;
+        // The script is longer than the kernel allows for a variable.
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, script(Shell::Bash)).unwrap();
         let output = std::process::Command::new("bash")
-            .env("SCRIPT", script(Shell::Bash))
+            .env("SCRIPT", file.path())
             .args(["--norc", "-c", completed, "bash", "tribunal"])
             .args(words)
             .output()

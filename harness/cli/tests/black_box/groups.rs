@@ -86,7 +86,7 @@ fn a_dry_run_names_the_groups_and_wrong_plans_are_refused() {
     run(&tribunal, &[], "--nodes 1").exits(64).prints("from 2 to 9");
     run(&tribunal, &[("harmed = false", "after = [\"app\"]")], "--dry-run")
         .exits(64)
-        .prints("system.toml:22: the groups form a cycle: app after db after app");
+        .prints("system.toml:23: the groups form a cycle: app after db after app");
     let kill = r#"{"tribunal_schedule":1,"faults":[{"id":1,"family":"kill","kind":"kill",
         "targets":{"nodes":["n1"]},"at":"1s","lasts":"1s"}]}"#;
     let flags = format!("--schedule {}", tribunal.file("kill.json", kill).display());

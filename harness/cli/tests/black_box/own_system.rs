@@ -300,7 +300,7 @@ fn errors_in_the_description_name_file_and_line() {
     replace(&folder, "system.toml", "{first.http}", "{first.grpc}");
     run(&tribunal, &folder, &[])
         .exits(64)
-        .prints("system.toml:25: unknown placeholder {first.grpc}");
+        .prints("system.toml:30: unknown placeholder {first.grpc}");
     replace(&folder, "system.toml", "{first.grpc}", "{first.http}");
     replace(&folder, "system.toml", "[\"register\"]", "[\"regster\"]");
     run(&tribunal, &folder, &[]).exits(64).prints("did you mean 'register'?");
