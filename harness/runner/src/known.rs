@@ -4,7 +4,6 @@ mod entry;
 mod file;
 pub(crate) mod message;
 mod nights;
-mod spelling;
 
 pub use entry::KnownEntry;
 pub(crate) use entry::{EXIT, NO_CRASH};

@@ -4,6 +4,7 @@
 mod add;
 mod comparison;
 mod crashes;
+mod spelling;
 mod survivors;
 mod violation;
 

@@ -4,7 +4,7 @@
 use tribunal_history::{Claim, FaultFamily};
 use tribunal_reports::clean;
 
-use super::KnownFindings;
+use crate::known::KnownFindings;
 use crate::run::claims::anomalies;
 
 /// Number of characters of a name for each one that may be mistyped.
