@@ -112,7 +112,7 @@ impl<'a> Mention<'a> {
     fn sql(&self) -> Option<&'a str> {
         let fits = self.name.eq_ignore_ascii_case("password")
             && self.after.starts_with(" '")
-            && self.before.matches('\'').count() % 2 == 0;
+            && self.before.matches('\'').count().is_multiple_of(2);
         quoted(self.after).filter(|_| fits).map(|it| it.0)
     }
 
