@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-/// Ends each word of a command in [`Text::plain`], so that flags are seen with their values.
+/// Ends each word of a command, so that flags are seen with their values.
 pub const WORD_END: char = '\0';
 
 /// Endings of a word in the name of a secret, as in `PGPASSWORD` or `--requirepass`.
