@@ -96,7 +96,16 @@ impl Ledger {
     /// If the folder already contains a ledger, its path is not UTF-8, or the file cannot be
     /// written or locked.
     pub fn create(folder: &Path, run_id: &str) -> Result<Ledger, ClusterError> {
-        let controller = Controller::this()?;
+        Ledger::create_for(Controller::this()?, folder, run_id)
+    }
+
+    /// As [`Ledger::create`], in the name of `controller`.
+    #[doc(hidden)]
+    pub fn create_for(
+        controller: Controller,
+        folder: &Path,
+        run_id: &str,
+    ) -> Result<Ledger, ClusterError> {
         let folder = folder.canonicalize().map_err(file_error("find", folder))?;
         if folder.to_str().is_none() {
             // Nodes and containers get the ledger's path as JSON.

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tribunal_history::{Action, NodeId, Observation};
 
@@ -15,8 +17,11 @@ const TEXT_BYTES_MAX: usize = 16 * 1024;
 pub const CONNECTION: &str = "connection";
 /// Label of the first bytes that a proxy passes after a silence.
 pub const DATA: &str = "data";
+/// Time without bytes after which the next ones are reported.
+pub const SILENCE: Duration = Duration::from_millis(500);
 
 /// An [`Observation`] that owns its text.
+#[derive(Serialize, Deserialize)]
 pub struct Seen {
     node: NodeId,
     action: Action,
@@ -50,16 +55,23 @@ impl Observations {
         (Observations { wanted, queue, dropped: Arc::default() }, receiver)
     }
 
+    /// Queues an observation that another process has made.
+    pub fn pass_on(&self, seen: &Seen) {
+        self.add(seen.node, seen.action, seen.what.as_bytes(), seen.peer);
+    }
+
     /// Number of observations that found the queue full.
     pub fn dropped(&self) -> u64 {
         self.dropped.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn wants(&self, action: Action) -> bool {
+    /// Whether the queue takes this action.
+    pub fn wants(&self, action: Action) -> bool {
         self.wanted.contains(&action)
     }
 
-    pub(crate) fn add(&self, node: NodeId, action: Action, what: &[u8], peer: Option<NodeId>) {
+    /// Queues an observation, if its action is wanted.
+    pub fn add(&self, node: NodeId, action: Action, what: &[u8], peer: Option<NodeId>) {
         if !self.wants(action) {
             return;
         }

@@ -3,14 +3,15 @@
 use std::path::Path;
 use std::sync::{Arc, MutexGuard};
 use std::thread::{self, JoinHandle};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use std::{fmt, io};
 
+use nix::errno::Errno;
 use tribunal_history::{Action, CrashPoint, DiskFault, FaultId, Seed};
 
-use crate::control::{Control, lock};
+use crate::control::{Control, Supervised, lock};
 use crate::fuse::Server;
-use crate::{Cut, Damage, DiskOptions, Gap, Totals};
+use crate::{Cut, Damage, Deferrals, Deferred, DiskOptions, Gap, Totals};
 
 /// Disk of one node for a whole run, with the thread that serves it.
 ///
@@ -55,6 +56,31 @@ impl Disk {
         self.control().clock = Some(Box::new(clock));
     }
 
+    /// Follows the virtual time of a supervisor, and leaves all waiting to it. Call it before the
+    /// first mount.
+    pub fn follow(&self, elapsed: impl Fn() -> Duration + Send + 'static) {
+        let origin = Instant::now();
+        let now = Box::new(move || origin + elapsed());
+        self.control().supervised =
+            Some(Supervised { now, deferred: None, has_mapped_writes: false });
+    }
+
+    /// Handle for that supervisor.
+    pub fn deferrals(&self) -> Deferrals {
+        Deferrals(Arc::downgrade(&self.server.control))
+    }
+
+    /// Gives a deferred call its effect, and returns its result. `None` while it is held.
+    pub fn finish(&self, deferred: Deferred) -> Option<Result<(), Errno>> {
+        self.server.finish(deferred)
+    }
+
+    /// Serves the requests for which no thread waits, such as those of closed files. The effect of
+    /// the next order then does not depend on the speed of the disk's thread.
+    pub fn catch_up(&self) {
+        self.server.catch_up();
+    }
+
     /// Makes all changes so far durable.
     pub fn sync_all(&self) {
         self.server.sync_all();
@@ -62,13 +88,15 @@ impl Disk {
 
     /// Begins a power cut: from now on, syncs wait and make nothing durable.
     pub fn hold_syncs(&self) {
-        self.control().holds.cut_at.get_or_insert_with(Instant::now);
+        let now = self.control().now();
+        self.control().holds.cut_at.get_or_insert(now);
     }
 
     /// Fails held and delayed calls until [`Disk::settle`], so that killed processes can end. Call
     /// it after SIGKILL. A call fails once its caller has had a signal, or after half a second.
     pub fn release(&self) {
-        self.control().holds.released_at.get_or_insert_with(Instant::now);
+        let now = self.control().now();
+        self.control().holds.released_at.get_or_insert(now);
         self.server.wake();
     }
 

@@ -20,6 +20,8 @@ mod fuse;
 mod options;
 mod volume;
 
+#[doc(hidden)]
+pub use control::{Deferrals, Deferred};
 pub use disk::Disk;
 pub use evidence::{Cut, Discarded, Gap, MissingSync, Totals};
 pub use fuse::{Refusal, mount, probe_device};

@@ -20,7 +20,7 @@ use serde::de::DeserializeOwned;
 use crate::unsafe_calls;
 
 /// Ends of a new channel: the controller's, and the standard input of the other process.
-pub(crate) fn pair() -> io::Result<(UnixStream, OwnedFd)> {
+pub fn pair() -> io::Result<(UnixStream, OwnedFd)> {
     let (ours, theirs) =
         socketpair(AddressFamily::Unix, SockType::SeqPacket, None, SockFlag::SOCK_CLOEXEC)?;
     Ok((ours.into(), theirs))
@@ -37,7 +37,7 @@ pub(crate) fn from_standard_input() -> io::Result<OwnedFd> {
 }
 
 /// Sends a message. The socket's buffer limits its size, usually to 200 kB.
-pub(crate) fn send(
+pub fn send(
     channel: &dyn AsFd,
     message: &impl Serialize,
     files: &[BorrowedFd<'_>],
@@ -57,7 +57,7 @@ pub(crate) fn send_bytes(
 }
 
 /// Receives a message. The end of the channel is the error `UnexpectedEof`.
-pub(crate) fn receive<T: DeserializeOwned>(channel: &dyn AsFd) -> io::Result<(T, Vec<OwnedFd>)> {
+pub fn receive<T: DeserializeOwned>(channel: &dyn AsFd) -> io::Result<(T, Vec<OwnedFd>)> {
     let (bytes, files) = receive_bytes(channel.as_fd())?;
     Ok((serde_json::from_slice(&bytes)?, files))
 }
@@ -82,7 +82,7 @@ pub(crate) fn exactly<const N: usize>(files: Vec<OwnedFd>) -> io::Result<[OwnedF
 
 /// File that is readable when a child has changed its state. Call it after starting the children,
 /// which would inherit the blocked signal.
-pub(crate) fn child_signals() -> io::Result<SignalFd> {
+pub fn child_signals() -> io::Result<SignalFd> {
     let signals = SigSet::from(Signal::SIGCHLD);
     signals.thread_block()?;
     // A child may have ended already.

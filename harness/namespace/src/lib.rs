@@ -18,6 +18,8 @@ mod controller;
 mod guest;
 mod hub;
 mod init;
+#[doc(hidden)]
+pub mod isolating;
 mod protocol;
 mod refusal;
 mod tunnel;

@@ -6,18 +6,19 @@ use nix::errno::Errno;
 
 /// Failed step of the set-up.
 #[derive(Debug)]
-pub(crate) struct Refusal {
+pub struct Refusal {
     step: Step,
     error: io::Error,
 }
 
 /// Step of the set-up.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Step {
+pub enum Step {
     /// Creating a namespace; the name is that in `/proc/sys/user`.
     Namespace(&'static str),
     /// Creating a network device; the name is that of its kernel module.
     Device(&'static str),
+    /// Mounting `/proc` in a pid namespace.
     MountProc,
     /// Any other action, as a verb with its object.
     Other(&'static str),
@@ -25,14 +26,14 @@ pub(crate) enum Step {
 
 impl Step {
     /// Function that turns an error into the refusal of this step.
-    pub(crate) fn failed<E: Into<io::Error>>(self) -> impl Fn(E) -> Refusal {
+    pub fn failed<E: Into<io::Error>>(self) -> impl Fn(E) -> Refusal {
         move |error| Refusal { step: self, error: error.into() }
     }
 }
 
 impl Refusal {
     /// Cause and remedy on this machine.
-    pub(crate) fn explain(&self) -> (String, String) {
+    pub fn explain(&self) -> (String, String) {
         self.explain_with(&|file| std::fs::read_to_string(file).unwrap_or_default())
     }
 

@@ -23,7 +23,7 @@ const PANIC_EXIT: i32 = 70;
 
 /// Runs `child` in a copy of this process, which exits with the result and dies with its parent.
 /// Unlike a new program, the copy keeps the capabilities in the user namespace.
-pub(crate) fn fork(child: &mut dyn FnMut() -> i32) -> io::Result<Pid> {
+pub fn fork(child: &mut dyn FnMut() -> i32) -> io::Result<Pid> {
     if std::fs::read_dir("/proc/self/task")?.count() != 1 {
         return Err(io::Error::other("a process with threads cannot fork"));
     }
@@ -38,7 +38,7 @@ pub(crate) fn fork(child: &mut dyn FnMut() -> i32) -> io::Result<Pid> {
 
 /// Reaps a child, or any child for -1, and returns its id and raw status. nix would lose the
 /// status of a child that a real-time signal ended.
-pub(crate) fn reap(pid: i32, flags: i32) -> Option<(u32, i32)> {
+pub fn reap(pid: i32, flags: i32) -> Option<(u32, i32)> {
     let mut status = 0;
     // SAFETY: the pointer refers to an integer that outlives the call.
     let reaped = unsafe { libc::waitpid(pid, &raw mut status, flags) };

@@ -9,14 +9,14 @@ use crate::protocol::{ImpairmentCounters, LinkFigures};
 
 /// Counters of all links of a fault, added up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct EffectCounters {
-    pub(crate) cut_packets: u64,
-    pub(crate) cut_bytes: u64,
-    pub(crate) harmed: ImpairmentCounters,
+pub struct EffectCounters {
+    pub cut_packets: u64,
+    pub cut_bytes: u64,
+    pub harmed: ImpairmentCounters,
     /// Number of connections broken at the heal.
-    pub(crate) broken: u64,
+    pub broken: u64,
     /// Counters of the proxies in front of the client ports.
-    pub(crate) counters: LinkCounters,
+    pub counters: LinkCounters,
 }
 
 impl EffectCounters {
@@ -63,7 +63,7 @@ impl EffectCounters {
     }
 
     /// Whether a fault of this kind affected any traffic.
-    pub(crate) fn has_effect(self, kind: FaultKind) -> bool {
+    pub fn has_effect(self, kind: FaultKind) -> bool {
         self.relevant_counts(kind).iter().any(|(count, _, _)| *count > 0)
     }
 }
@@ -128,7 +128,7 @@ pub(crate) fn at_install(links: &[Link], kind: FaultKind, has_rules: bool) -> St
 }
 
 /// Describes the effect of a fault on its links while it was in force. Counts of zero are left out.
-pub(crate) fn during(links: &[Link], kind: FaultKind, effect: EffectCounters) -> String {
+pub fn during(links: &[Link], kind: FaultKind, effect: EffectCounters) -> String {
     let mut parts: Vec<String> = effect
         .relevant_counts(kind)
         .iter()

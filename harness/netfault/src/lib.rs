@@ -11,7 +11,8 @@ mod addresses;
 pub mod agent;
 pub mod agent_client;
 mod client_proxy;
-mod evidence;
+#[doc(hidden)]
+pub mod evidence;
 mod link_agent;
 mod links;
 pub mod protocol;

@@ -6,9 +6,10 @@ use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::Path;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
+use crate::VirtualTime;
 use crate::gap::{Gap, GapKind};
 use crate::shared::clock::{Clock, SECOND, TRUE_RATE, host_now};
 use crate::shared::files::{self, FileElsewhere};
@@ -54,6 +55,7 @@ pub struct Control {
     mapping: Mapping,
     settings: Mutex<Settings>,
     file_times: AtomicU64,
+    time: OnceLock<Arc<VirtualTime>>,
 }
 
 impl Control {
@@ -76,15 +78,24 @@ impl Control {
         for id in [libc::CLOCK_MONOTONIC_RAW, libc::CLOCK_BOOTTIME, libc::CLOCK_BOOTTIME_ALARM] {
             words[shared::SHIFTS + id as usize] = shift(id, Clock::Monotonic);
         }
-        let (settings, file_times) = Default::default();
-        let control = Self { mapping: Mapping::new(&file)?, file, settings, file_times };
+        let (settings, file_times, time) = Default::default();
+        let control = Self { mapping: Mapping::new(&file)?, file, settings, file_times, time };
         control.write(0, &words)?;
         Ok(control)
     }
 
+    /// Takes `time` for the host's from now on. Only the first call counts.
+    pub fn follow(&self, time: Arc<VirtualTime>) {
+        let _ = self.time.set(time);
+    }
+
+    fn now(&self, clock: Clock) -> i64 {
+        self.time.get().map_or_else(|| clock.host_now(), |time| time.now(clock))
+    }
+
     /// Node's clock minus the host's, now, without the strobe.
     pub fn offset_ns(&self, clock: Clock) -> i64 {
-        self.settings().skews[clock as usize].offset_at(clock.host_now())
+        self.settings().skews[clock as usize].offset_at(self.now(clock))
     }
 
     /// Moves a clock, to at most 100 years from the host's. The monotonic clock ignores a negative
@@ -100,7 +111,7 @@ impl Control {
     /// Makes a clock gain `ppm` millionths from now on; at least -999,999. Its offset stays.
     pub fn set_rate(&self, clock: Clock, ppm: i32) {
         self.change(&|settings| {
-            let (skew, now) = (&mut settings.skews[clock as usize], clock.host_now());
+            let (skew, now) = (&mut settings.skews[clock as usize], self.now(clock));
             let drift = (i128::from(ppm.max(-999_999)) * TRUE_RATE / 1_000_000) as i64;
             if drift != skew.drift {
                 (skew.base, skew.offset, skew.drift) = (now, skew.offset_at(now), drift);
@@ -116,7 +127,7 @@ impl Control {
             let skew = &mut settings.skews[Clock::Wall as usize];
             skew.strobe_by = by_ns.clamp(-OFFSET_MAX, OFFSET_MAX);
             skew.strobe_period = period.as_nanos().try_into().unwrap_or(i64::MAX);
-            skew.strobe_start = if period.is_zero() { 0 } else { Clock::Wall.host_now() };
+            skew.strobe_start = if period.is_zero() { 0 } else { self.now(Clock::Wall) };
         });
     }
 
@@ -129,7 +140,7 @@ impl Control {
     /// Node's wall time since 1970, for the time of a file. It counts as a reading.
     pub fn file_time_ns(&self) -> i64 {
         self.file_times.fetch_add(1, Relaxed);
-        self.settings().skews[Clock::Wall as usize].node_time(Clock::Wall.host_now()).max(0)
+        self.settings().skews[Clock::Wall as usize].node_time(self.now(Clock::Wall)).max(0)
     }
 
     /// Files that the node wrote outside the file system of its working directory, by path: the

@@ -1,5 +1,6 @@
 //! Combined effect of all active faults on one link.
 
+use serde::{Deserialize, Serialize};
 use tribunal_history::{LinkFault, LinkHeal, PacketFault};
 
 /// Combined effect of all active faults on one link. The default is a link without faults.
@@ -7,7 +8,7 @@ use tribunal_history::{LinkFault, LinkHeal, PacketFault};
 /// [`LinkState::merge`] is commutative, associative and idempotent, so the order of faults does not
 /// matter: an effect is in force while any active fault has it, a hold that resets at its heal
 /// overrides one that delivers, and each packet effect takes its stronger value.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct LinkState {
     /// Set while bytes are held back; decides whether the heal delivers them or resets the
     /// connections.

@@ -1,9 +1,12 @@
 //! Strongest active fault that stops a node.
 
+use serde::{Deserialize, Serialize};
 use tribunal_history::FaultKind;
 
 /// Strongest active fault that stops a node.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub enum NodeOutage {
     /// No active fault stops the node.
     #[default]

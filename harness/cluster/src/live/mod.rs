@@ -40,6 +40,7 @@ pub use logs::{LogCapture, Logs};
 pub(crate) use machine::Machine;
 pub use machine::MachineOptions;
 pub(crate) use node_supervisor::quoted;
+pub use node_supervisor::reboots::paths_in;
 pub use secrets::Secrets;
 pub use supported::check as live_clusters_support;
 pub use text::{named_links, quantity};

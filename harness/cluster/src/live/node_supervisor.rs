@@ -31,7 +31,7 @@ mod outages;
 mod own_faults;
 mod power_cuts;
 mod program_faults;
-mod reboots;
+pub(super) mod reboots;
 mod requests;
 mod steps;
 

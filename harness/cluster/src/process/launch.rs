@@ -39,6 +39,7 @@ pub(super) struct ProcessLauncher {
 impl ProcessLauncher {
     pub(super) async fn start(
         &self,
+        position: usize,
         spec: &ProcessSpec,
         mut output: ProcessOutput,
         context: &NodeContext,
@@ -47,7 +48,8 @@ impl ProcessLauncher {
         if self.router.is_some() {
             command.stdin(Stdio::piped());
         }
-        let (process, pipes) = RecordedProcess::start(&self.spawner, command, context).await?;
+        let spawner = self.spawner.of_program(position);
+        let (process, pipes) = RecordedProcess::start(&spawner, command, context).await?;
         let reading = match (&self.router, pipes) {
             (Some(router), [Some(stdin), Some(stdout), Some(stderr)]) => {
                 output.route([stdin, stdout, stderr], Arc::clone(router), context.node)
@@ -72,10 +74,11 @@ impl Launcher for ProcessLauncher {
             let mut programs = Vec::new();
             for (process, ready) in ProcessSpec::all(spec, context, &self.mark)? {
                 let output = ProcessOutput::new(&self.logs, ready, &spec.secrets, client);
-                started.push(self.start(&process, output, context).await?);
+                started.push(self.start(programs.len(), &process, output, context).await?);
                 programs.push(process);
             }
-            if spec.companions.is_empty() && !spec.has_children {
+            let is_single = spec.companions.is_empty() && !spec.has_children;
+            if is_single && self.spawner.supervision.is_none() {
                 return Ok(Box::new(started.remove(0)) as Box<dyn NodeProcess>);
             }
             let (launcher, context, killed) = (self.clone(), context.clone(), Vec::new());
@@ -86,6 +89,7 @@ impl Launcher for ProcessLauncher {
                 started,
                 killed,
                 ender: None,
+                is_single,
             }))
         })
     }

@@ -24,6 +24,7 @@ pub(crate) mod recorded;
 mod socket_diagnosis;
 mod sockets;
 pub(crate) mod spawner;
+pub(crate) mod supervision;
 #[cfg(test)]
 mod tests;
 mod trees;

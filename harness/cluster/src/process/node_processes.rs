@@ -26,22 +26,29 @@ pub(super) struct NodeProcesses {
     pub(super) killed: Vec<usize>,
     /// Id of the process that ended first.
     pub(super) ender: Option<u32>,
+    /// Whether the node is one process without children. Its standard output is then no log.
+    pub(super) is_single: bool,
 }
 
 impl NodeProcesses {
-    /// Sends each of `signals`, in order, to every process of the node. Returns the last signal and
-    /// the number of processes as text. Sends all signals even if the caller stops waiting.
-    async fn signal(&self, signals: &'static [Signal]) -> io::Result<String> {
+    /// Kills, pauses or continues every process of the node. Returns the signal and the number of
+    /// processes as text. Sends all signals even if the caller stops waiting.
+    async fn signal(&self, to: NodeOutage) -> io::Result<String> {
         let (trees, node) = (Arc::clone(&self.launcher.trees), self.context.node);
-        let send = move || -> io::Result<String> {
-            let mut text = String::new();
-            for signal in signals {
-                let count = trees.signal(node, *signal)?;
-                text = format!("{signal} to {} of {node}", quantity(count as u64, "process"));
+        let signal = signal_for(to);
+        let send = move || {
+            // Stop the processes first, so that they cannot start others. SIGKILL also ends stopped
+            // processes.
+            if to.is_down() {
+                trees.signal(node, Signal::SIGSTOP)?;
             }
-            Ok(text)
+            trees.signal(node, signal)
         };
-        spawn_blocking(send).await.map_err(io::Error::other)?
+        let count = match &self.launcher.spawner.supervision {
+            Some(supervision) => supervision.set_outage(node, None, to)?,
+            None => spawn_blocking(send).await.map_err(io::Error::other)?? as u64,
+        };
+        Ok(format!("{signal} to {} of {node}", quantity(count, "process")))
     }
 
     /// Started processes whose end is the end of the node.
@@ -54,7 +61,7 @@ impl NodeProcesses {
     async fn end_others(&mut self) -> io::Result<()> {
         let running = self.started.iter_mut().filter(|process| !process.is_reaped());
         running.for_each(|process| process.expect_kill());
-        self.signal(&[Signal::SIGKILL]).await?;
+        self.signal(NodeOutage::Killed).await?;
         for end in join_all(self.started.iter_mut().map(|process| process.ended())).await {
             end?;
         }
@@ -113,9 +120,7 @@ impl NodeProcess for NodeProcesses {
         Box::pin(async {
             self.killed.clear();
             self.started.iter_mut().for_each(Launched::expect_kill);
-            // Stop the processes first, so that they cannot start others. SIGKILL also ends stopped
-            // processes.
-            self.signal(&[Signal::SIGSTOP, Signal::SIGKILL]).await
+            self.signal(NodeOutage::Killed).await
         })
     }
 
@@ -125,8 +130,16 @@ impl NodeProcess for NodeProcesses {
         by: Instant,
     ) -> BoxFuture<'_, io::Result<Option<String>>> {
         Box::pin(async move {
-            let signal = if stopped { &[Signal::SIGSTOP] } else { &[Signal::SIGCONT] };
-            let sent = self.signal(signal).await?;
+            let to = if stopped { NodeOutage::Paused } else { NodeOutage::Free };
+            let sent = self.signal(to).await?;
+            if self.launcher.spawner.supervision.is_some() {
+                for process in self.watched() {
+                    if process.try_ended().await?.is_some() {
+                        return Ok(None);
+                    }
+                }
+                return Ok(Some(sent));
+            }
             let watched = self.watched();
             let states = watched.iter().map(|process| process.wait_for_state(stopped, by));
             let seen: Option<Vec<String>> = join_all(states).await.into_iter().collect();
@@ -148,11 +161,15 @@ impl NodeProcess for NodeProcesses {
                 self.killed.push(position);
             }
             let send = move || Offspring::signal(program, &|| trees.pids(node), signal);
-            let offspring = spawn_blocking(send).await.map_err(io::Error::other)??;
+            let (count, offspring) = match &self.launcher.spawner.supervision {
+                Some(supervision) => (supervision.set_outage(node, Some(position), to)?, None),
+                None => (0, Some(spawn_blocking(send).await.map_err(io::Error::other)??)),
+            };
             if to.is_down() && !process.ended().await?.is_killed {
                 self.killed.pop();
                 return Err(io::Error::other("it had ended by itself"));
             }
+            let Some(offspring) = offspring else { return Ok(count) };
             loop {
                 match offspring.confirmed(signal) {
                     Some(count) => return Ok(count),
@@ -169,7 +186,8 @@ impl NodeProcess for NodeProcesses {
         Box::pin(async move {
             let process = self.started.get_mut(position).ok_or(io::ErrorKind::NotFound)?;
             let output = process.output.renewed();
-            let started = self.launcher.start(&self.programs[position], output, &self.context);
+            let started =
+                self.launcher.start(position, &self.programs[position], output, &self.context);
             *process = started.await.map_err(io::Error::other)?;
             self.killed.retain(|killed| *killed != position);
             Ok(process.ready())
@@ -180,7 +198,8 @@ impl NodeProcess for NodeProcesses {
         // Messages quote the very last line.
         let mut all: Vec<_> = self.started.iter().collect();
         all.sort_by_key(|process| Some(process.pid()) == self.ender);
-        let lines: Vec<_> = all.into_iter().map(Launched::either_tail).collect();
+        let tail = if self.is_single { Launched::lines_so_far } else { Launched::either_tail };
+        let lines: Vec<_> = all.into_iter().map(tail).collect();
         lines.join("\n").trim().to_owned()
     }
 

@@ -17,6 +17,7 @@ use super::network::Network;
 use super::preparation::make_folder;
 use super::proxied_links::ProxiedLinks;
 use super::spawner::Spawner;
+use super::supervision::Supervision;
 use super::trees::ProcessTrees;
 use super::udp::UdpWatch;
 use crate::live::{Host, HostSetup, LiveCluster, LiveOptions, NodePlacement, quantity};
@@ -63,36 +64,9 @@ impl ProcessCluster {
 
     /// As [`ProcessCluster::new`], with a latency for the network in [`ProcessOptions::messages`].
     pub fn with_latency(options: ProcessOptions, latency: MessageLatency) -> ProcessCluster {
-        let ProcessOptions {
-            folder,
-            ledger,
-            token,
-            lossy,
-            all_notes,
-            origin,
-            seed,
-            ports,
-            messages,
-            proxied,
-        } = options;
-        // Servers that name their ports tell each other and their clients one address, so either
-        // all their links have proxies or none.
-        let is_shared = ports.is_some() && proxied != ProxiedLinks::NONE;
-        let proxied = if is_shared { ProxiedLinks::ALL } else { proxied };
-        let run_id = ledger.mark().run_id.clone();
-        let host = ProcessHost {
-            folder: folder.clone(),
-            ledger,
-            seed,
-            origin,
-            ports,
-            messages: messages.map(|network| (network, latency)),
-            proxied,
-            network: None,
-            trees: None,
-            udp: None,
-            router: Weak::new(),
-        };
+        let ProcessOptions { folder, token, lossy, all_notes, origin, .. } = options.clone();
+        let run_id = options.ledger.mark().run_id.clone();
+        let host = ProcessHost::new(options, latency, None);
         LiveCluster::on(host, LiveOptions { folder, run_id, token, lossy, all_notes, origin })
     }
 }
@@ -113,9 +87,38 @@ pub struct ProcessHost {
     udp: Option<UdpWatch>,
     /// Router of the messages, which the links own.
     router: Weak<Router>,
+    supervision: Option<Arc<dyn Supervision>>,
 }
 
 impl ProcessHost {
+    /// Host that is not open yet. With `supervision`, another host uses it as a part.
+    #[doc(hidden)]
+    pub fn new(
+        options: ProcessOptions,
+        latency: MessageLatency,
+        supervision: Option<Arc<dyn Supervision>>,
+    ) -> ProcessHost {
+        let ProcessOptions { folder, ledger, origin, seed, ports, messages, proxied, .. } = options;
+        // Servers that name their ports tell each other and their clients one address, so either
+        // all their links have proxies or none.
+        let is_shared = ports.is_some() && proxied != ProxiedLinks::NONE;
+        let proxied = if is_shared { ProxiedLinks::ALL } else { proxied };
+        ProcessHost {
+            folder: folder.clone(),
+            ledger,
+            seed,
+            origin,
+            ports,
+            messages: messages.map(|network| (network, latency)),
+            proxied,
+            network: None,
+            trees: None,
+            udp: None,
+            router: Weak::new(),
+            supervision,
+        }
+    }
+
     /// As [`Host::supports`], before there is a host. `has_messages` says that the nodes exchange
     /// messages on standard input and output.
     ///
@@ -213,7 +216,8 @@ impl ProcessHost {
         trees: &Arc<ProcessTrees>,
         router: Option<&Arc<Router>>,
     ) -> Result<BTreeMap<NodeId, NodePlacement>, ClusterError> {
-        let spawner = Spawner::new(Arc::clone(&self.ledger), Arc::clone(trees))?;
+        let mut spawner = Spawner::new(Arc::clone(&self.ledger), Arc::clone(trees))?;
+        spawner.supervision.clone_from(&self.supervision);
         let mut places = BTreeMap::new();
         for (node, (addresses, endpoint)) in addresses {
             let (data, logs) = make_folder(&self.folder, node, self.origin)?;

@@ -7,6 +7,7 @@ use std::sync::{Arc, mpsc};
 use tokio::sync::oneshot;
 use tribunal_history::NodeId;
 
+use super::supervision::Supervision;
 use super::trees::ProcessTrees;
 use crate::{ClusterError, Identity, Ledger, LedgerEntry, ProcessLimit, process_limit};
 
@@ -42,6 +43,9 @@ impl Drop for Started {
 #[derive(Clone)]
 pub struct Spawner {
     pub(super) ledger: Arc<Ledger>,
+    pub(super) supervision: Option<Arc<dyn Supervision>>,
+    /// Position of the program that this handle starts; `None` for commands.
+    program: Option<usize>,
     requests: mpsc::Sender<Request>,
 }
 
@@ -49,6 +53,8 @@ struct Request {
     command: Command,
     node: NodeId,
     incarnation: u32,
+    supervision: Option<Arc<dyn Supervision>>,
+    program: Option<usize>,
     answer: oneshot::Sender<Result<Started, ClusterError>>,
 }
 
@@ -73,23 +79,32 @@ impl Spawner {
         trees: Arc<ProcessTrees>,
     ) -> Result<Spawner, ClusterError> {
         let (requests, received) = mpsc::channel::<Request>();
-        let spawner = Spawner { ledger: Arc::clone(&ledger), requests };
+        let spawner =
+            Spawner { ledger: Arc::clone(&ledger), supervision: None, program: None, requests };
         std::thread::Builder::new()
             .name("spawner".into())
             .spawn(move || {
                 for request in received {
-                    let Request { command, node, incarnation, answer } = request;
-                    let result = trees.start(
-                        node,
-                        || spawn(command, node, incarnation, &ledger),
-                        Started::identity,
-                    );
+                    let Request { command, node, incarnation, supervision, program, answer } =
+                        request;
+                    let start = || {
+                        let announced = supervision.map_or(Ok(()), |it| it.announce(node, program));
+                        announced
+                            .map_err(|it| ClusterError::Start { node, reason: it.to_string() })?;
+                        spawn(command, node, incarnation, &ledger)
+                    };
+                    let result = trees.start(node, start, Started::identity);
                     // If the caller has stopped waiting, this drops the process, which kills it.
                     let _ = answer.send(result);
                 }
             })
             .map_err(|_| no_more_processes("the thread that starts nodes"))?;
         Ok(spawner)
+    }
+
+    /// Handle that starts the program at this position of a node's specification.
+    pub(super) fn of_program(&self, position: usize) -> Spawner {
+        Spawner { program: Some(position), ..self.clone() }
     }
 
     /// Starts a process. It ends with the spawner's thread, or when the caller stops waiting for
@@ -102,7 +117,8 @@ impl Spawner {
     ) -> Result<Started, ClusterError> {
         let (answer, answered) = oneshot::channel();
         let gone = || ClusterError::Start { node, reason: "the spawner has ended".into() };
-        let request = Request { command, node, incarnation, answer };
+        let (supervision, program) = (self.supervision.clone(), self.program);
+        let request = Request { command, node, incarnation, supervision, program, answer };
         self.requests.send(request).map_err(|_| gone())?;
         answered.await.map_err(|_| gone())?
     }

@@ -2,7 +2,6 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
-use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -12,10 +11,7 @@ use super::LinkCounters;
 use super::counters::Cells;
 use super::pacer::Pacer;
 use crate::LinkState;
-use crate::observations::{CONNECTION, DATA, Observations};
-
-/// Time without bytes after which the next ones are reported.
-const SILENCE: Duration = Duration::from_millis(500);
+use crate::observations::{CONNECTION, DATA, Observations, SILENCE};
 
 /// Controls the traffic of one directed link, on all its connections.
 pub struct LinkGate {

@@ -1,16 +1,20 @@
 //! State that the controller and the server share: holds, faults and evidence. Nobody does I/O
 //! while it is locked, so the controller never waits for the host's disk.
 
+mod deferrals;
 mod faults;
 mod holds;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
 
 use nix::errno::Errno;
 use nix::sys::time::TimeValLike;
 use nix::time::ClockId;
-use tribunal_history::Action;
+use tribunal_history::{Action, CrashPoint};
 
+pub(crate) use self::deferrals::Supervised;
+pub use self::deferrals::{Deferrals, Deferred};
 use self::faults::Faults;
 use self::holds::Holds;
 use crate::failure::Failure;
@@ -34,9 +38,25 @@ pub(crate) struct Control {
     pub(crate) listener: Option<Listener>,
     /// The node's wall clock, in nanoseconds since 1970.
     pub(crate) clock: Option<Box<dyn Fn() -> i64 + Send>>,
+    /// `None` in real time.
+    pub(crate) supervised: Option<Supervised>,
 }
 
 impl Control {
+    pub(crate) fn now(&self) -> Instant {
+        self.supervised.as_ref().map_or_else(Instant::now, |it| (it.now)())
+    }
+
+    /// Whether the call in progress can be held or delayed.
+    pub(crate) fn can_wait(&self) -> bool {
+        self.supervised.as_ref().is_none_or(|it| it.deferred.is_some())
+    }
+
+    /// Counts a call that can wait, and returns true if it is the one to hold.
+    pub(crate) fn strikes(&mut self, point: CrashPoint, file: &dyn Fn() -> String) -> bool {
+        self.can_wait() && self.holds.strikes(point, file)
+    }
+
     pub(crate) fn wall_time(&self) -> Time {
         const SECOND: i64 = 1_000_000_000;
         let of_host = || ClockId::CLOCK_REALTIME.now().map_or(0, |it| it.num_nanoseconds());
@@ -51,9 +71,7 @@ impl Control {
         }
         match self.gaps.iter_mut().find(|gap| gap.what == what && gap.is_fatal == is_fatal) {
             Some(gap) => gap.count += 1,
-            None => {
-                self.gaps.push(Gap { what, count: 1, is_fatal, since: std::time::Instant::now() })
-            }
+            None => self.gaps.push(Gap { what, count: 1, is_fatal, since: Instant::now() }),
         }
     }
 

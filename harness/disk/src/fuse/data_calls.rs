@@ -112,9 +112,12 @@ impl Session {
         }
         let reply = Reply::default().u32s(&[data.len() as u32, 0]);
         let mut control = lock(&self.control);
+        if let Some(supervised) = &mut control.supervised {
+            supervised.has_mapped_writes |= flags & WRITE_CACHE != 0;
+        }
         control.totals.writes += 1;
         control.totals.bytes_written += data.len() as u64;
-        if !control.holds.strikes(CrashPoint::Write, &|| self.volume.describe(ino)) {
+        if !control.strikes(CrashPoint::Write, &|| self.volume.describe(ino)) {
             return Ok(Some(reply));
         }
         drop(control);

@@ -98,7 +98,9 @@ impl Session {
     fn answer(&mut self, request: &mut Request) -> Result<Reply> {
         let (ino, empty) = (request.ino, |()| Reply::default());
         match request.opcode {
-            INIT => Ok(init(request)),
+            // The kernel would read ahead while the supervisor's time goes on.
+            INIT if self.is_supervised => Ok(init(request, FEATURES & !ASYNC_READ)),
+            INIT => Ok(init(request, FEATURES)),
             DESTROY => Ok(Reply::default()),
             LOOKUP => self.lookup(&request.entry()),
             CREATE | TMPFILE => self.create(request, request.opcode == CREATE),
@@ -144,14 +146,20 @@ fn is_change(opcode: u32) -> bool {
         || matches!(opcode, RENAME | RENAME2 | FALLOCATE | SETXATTR | REMOVEXATTR)
 }
 
+/// Whether no thread waits for a request, or the state of the kernel's caches decides on it.
+pub(super) fn comes_at_any_time(opcode: u32) -> bool {
+    matches!(opcode, INIT | RELEASE | RELEASEDIR | FORGET | BATCH_FORGET | INTERRUPT)
+        || matches!(opcode, GETATTR | READ | DESTROY)
+}
+
 /// Builds `fuse_init_out`.
-fn init(request: &mut Request) -> Reply {
+fn init(request: &mut Request, features: u32) -> Reply {
     let (_major, _minor) = (request.u32(), request.u32());
     let (readahead, offered) = (request.u32(), request.u32());
     let (background_max, congestion_threshold, time_granularity) = (64, 48, 1);
     Reply::default()
         .u32s(&VERSION)
-        .u32s(&[readahead, offered & FEATURES])
+        .u32s(&[readahead, offered & features])
         .u16s(&[background_max, congestion_threshold])
         .u32s(&[DATA_BYTES_MAX, time_granularity])
         .u16s(&[(DATA_BYTES_MAX / 4096) as u16, 0])

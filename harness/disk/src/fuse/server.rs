@@ -17,10 +17,10 @@ use super::handover;
 use super::session::Session;
 use crate::control::{Control, lock};
 use crate::volume::{Parked, PastCuts, Stored, Volume};
-use crate::{Cut, Damage, DiskOptions};
+use crate::{Cut, Damage, Deferred, DiskOptions};
 
 /// Largest number of queued requests or offers that the end of a session handles.
-const DRAINED_MAX: usize = 4096;
+pub(super) const DRAINED_MAX: usize = 4096;
 
 /// Server of one disk. `state` is locked before `control`.
 pub(crate) struct Server {
@@ -54,11 +54,7 @@ impl State {
             // The next mount reports a tree that cannot be read.
             return Some((parked.resume(&self.stored).ok()?, booted_at));
         };
-        for _ in 0..DRAINED_MAX {
-            if !session.serve_one() {
-                break;
-            }
-        }
+        session.drain();
         session.volume.forget_all();
         Some((session.volume, session.booted_at))
     }
@@ -109,9 +105,20 @@ impl Server {
         let mut state = lock(&self.state);
         state.parked = None;
         if let Some(session) = &mut state.session {
-            session.volume.advance(session.booted_at.elapsed());
+            session.advance();
             session.volume.sync_all();
         }
+    }
+
+    pub(crate) fn catch_up(&self) {
+        lock(&self.state).session.iter_mut().for_each(Session::drain);
+    }
+
+    pub(crate) fn finish(&self, deferred: Deferred) -> Option<Result<(), Errno>> {
+        let mut state = lock(&self.state);
+        let Some(session) = &mut state.session else { return Some(Err(Errno::EIO)) };
+        session.drain();
+        session.finish_deferred(deferred.id)
     }
 
     /// Makes the loop look at its state again.
@@ -190,11 +197,13 @@ impl Server {
         if control.holds.released_at.take().is_some() {
             (control.holds.cut_at, control.holds.held) = (None, None);
         }
+        let now = control.now();
+        state.stored.found_at = control.supervised.is_some().then(|| control.wall_time());
         drop(control);
         let resumed =
             state.parked.take().and_then(|it| Some((it.0.resume(&state.stored).ok()?, it.1)));
         let stored = state.unmounted()?;
-        let load = || stored.load(self.options, mount_point).map(|it| (it, Instant::now()));
+        let load = || stored.load(self.options, mount_point).map(|it| (it, now));
         match resumed.map_or_else(load, Ok) {
             Ok((volume, booted_at)) => {
                 let (control, delay) = (self.control.clone(), self.options.sync_delay);
@@ -235,7 +244,7 @@ impl Server {
             }
             return Ok(Cut::default());
         }
-        let at = holds.cut_at.or(holds.released_at).unwrap_or_else(Instant::now);
+        let at = holds.cut_at.or(holds.released_at).unwrap_or_else(|| lock(&self.control).now());
         let mut random = self.seed.child_at("cut", state.cuts).random();
         let cut =
             volume.cut(at.saturating_duration_since(booted_at), &mut state.past_cuts, &mut random);

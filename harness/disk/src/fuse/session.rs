@@ -9,9 +9,11 @@ use std::time::{Duration, Instant};
 use nix::errno::Errno;
 use tribunal_history::Seed;
 
+use super::dispatch::comes_at_any_time;
 use super::name_calls::Listing;
 use super::notices::SyncRanges;
 use super::open_files::OpenFiles;
+use super::server::DRAINED_MAX;
 use super::waiting::Waiting;
 use super::wire::{DATA_BYTES_MAX, Reply, Request};
 use crate::control::{Control, lock};
@@ -30,6 +32,8 @@ pub(super) struct Session {
     pub(super) volume: Volume,
     pub(super) control: Arc<Mutex<Control>>,
     pub(super) booted_at: Instant,
+    /// Whether a supervisor keeps the time, and does the waiting.
+    pub(super) is_supervised: bool,
     /// Seed of the order of listings.
     pub(super) seed: Seed,
     pub(super) sync_ranges: SyncRanges,
@@ -53,11 +57,13 @@ impl Session {
         control: Arc<Mutex<Control>>,
         sync_delay: Duration,
     ) -> Session {
+        let is_supervised = lock(&control).supervised.is_some();
         Session {
             device: Some(Arc::new(device)),
             volume,
             control,
             booted_at,
+            is_supervised,
             seed,
             sync_ranges: SyncRanges::default(),
             open_files: OpenFiles::default(),
@@ -66,6 +72,20 @@ impl Session {
             owes_sync_all: false,
             listings: BTreeMap::new(),
             buffer: vec![0; REQUEST_BYTES_MAX],
+        }
+    }
+
+    /// Tells the volume the time.
+    pub(super) fn advance(&mut self) {
+        self.volume.advance(lock(&self.control).now().saturating_duration_since(self.booted_at));
+    }
+
+    /// Handles the queued requests.
+    pub(super) fn drain(&mut self) {
+        for _ in 0..DRAINED_MAX {
+            if !self.serve_one() {
+                break;
+            }
         }
     }
 
@@ -81,7 +101,9 @@ impl Session {
         };
         let buffer = std::mem::take(&mut self.buffer);
         let mut request = Request::parse(&buffer[..length]);
-        self.volume.advance(self.booted_at.elapsed());
+        if !(self.is_supervised && comes_at_any_time(request.opcode)) {
+            self.advance();
+        }
         if let Some(result) = self.dispatch(&mut request).transpose() {
             self.send(request.id, result);
         }

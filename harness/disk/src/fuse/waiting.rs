@@ -7,7 +7,7 @@ use tribunal_history::{Action, CrashPoint};
 
 use super::session::Session;
 use super::wire::Reply;
-use crate::control::lock;
+use crate::control::{Deferred, lock};
 use crate::failure::{Result, refuse};
 use crate::volume::{Ino, ROOT, SyncScope};
 
@@ -41,14 +41,55 @@ impl Session {
     pub(super) fn begin_sync(&mut self, id: u64, file: Option<FileSync>) {
         let ino = file.as_ref().map_or(ROOT, |it| it.ino);
         let mut control = lock(&self.control);
-        control.holds.strikes(CrashPoint::Sync, &|| self.volume.describe(ino));
-        let delay = self.sync_delay.saturating_add(control.faults.delay_sync());
-        let call = Call::Sync { file, due: Instant::now() + delay.min(SYNC_DELAY_MAX) };
+        if !control.can_wait() {
+            drop(control);
+            let result = self.finish_sync(file);
+            return self.send(id, result);
+        }
+        control.strikes(CrashPoint::Sync, &|| self.volume.describe(ino));
+        let delay = self.sync_delay.saturating_add(control.faults.delay_sync()).min(SYNC_DELAY_MAX);
+        drop(control);
+        if self.is_supervised {
+            // Another thread may close and remove the file meanwhile.
+            self.volume.inode(ino).into_iter().for_each(|inode| inode.references += 1);
+            self.defer(Deferred { id, delay }, Reply::default());
+        }
+        let call = Call::Sync { file, due: Instant::now() + delay };
         self.waiting.push(Waiting { id, call, is_signalled: false });
     }
 
-    pub(super) fn hold_write(&mut self, id: u64, reply: Reply) {
+    pub(super) fn hold_write(&mut self, id: u64, mut reply: Reply) {
+        if self.is_supervised {
+            self.defer(Deferred { id, delay: Duration::ZERO }, std::mem::take(&mut reply));
+        }
         self.waiting.push(Waiting { id, call: Call::Write(reply), is_signalled: false });
+    }
+
+    /// Answers the kernel, and leaves the waiting to the supervisor.
+    fn defer(&mut self, deferred: Deferred, reply: Reply) {
+        if let Some(supervised) = &mut lock(&self.control).supervised {
+            supervised.deferred.iter_mut().for_each(|all| all.push(deferred));
+        }
+        self.send(deferred.id, Ok(reply));
+    }
+
+    /// See [`crate::Disk::finish`].
+    pub(super) fn finish_deferred(&mut self, id: u64) -> Option<nix::Result<()>> {
+        let Some(index) = self.waiting.iter().position(|it| it.id == id) else {
+            return Some(Err(Errno::EIO));
+        };
+        let is_held = match self.waiting[index].call {
+            Call::Sync { .. } => lock(&self.control).holds.holds_syncs(),
+            Call::Write(_) => lock(&self.control).holds.holds_write(),
+        };
+        if is_held {
+            return None;
+        }
+        let Call::Sync { file, .. } = self.waiting.remove(index).call else { return Some(Ok(())) };
+        let ino = file.as_ref().map_or(ROOT, |it| it.ino);
+        let result = self.finish_sync(file);
+        self.volume.forget(ino, 1);
+        Some(result.map(drop).map_err(|failure| lock(&self.control).note_failure(failure)))
     }
 
     /// Notes that a caller got a signal. As on a disk, that does not end the call.
@@ -66,6 +107,9 @@ impl Session {
 
     /// Answers the calls that are due. Returns the time at which the next one is.
     pub(super) fn answer_due(&mut self) -> Option<Instant> {
+        if self.is_supervised {
+            return None;
+        }
         if self.owes_sync_all {
             self.try_sync_all();
         }
@@ -96,7 +140,7 @@ impl Session {
     }
 
     fn finish_sync(&mut self, file: Option<FileSync>) -> Result<Reply> {
-        self.volume.advance(self.booted_at.elapsed());
+        self.advance();
         if let Some(FileSync { ino, handle, ref scope }) = file {
             let failure = lock(&self.control).faults.fail_sync(ino);
             if let Some(file_system) = failure {

@@ -82,7 +82,8 @@ impl Directory {
 
     /// Short path of the directory, while it is open.
     pub(super) fn path(&self) -> PathBuf {
-        format!("/proc/self/fd/{}", self.0.as_raw_fd()).into()
+        // Under a supervisor, the threads of the disks have descriptors of their own.
+        format!("/proc/thread-self/fd/{}", self.0.as_raw_fd()).into()
     }
 
     /// Lists the entries, up to a few more than a volume may have.

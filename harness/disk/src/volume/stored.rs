@@ -37,11 +37,19 @@ pub(crate) struct Stored {
     /// Number of flips and truncations since the last repair.
     pub(super) damages: usize,
     last_ino: Ino,
+    /// Time for the files that others have changed; `None` takes the host's times.
+    pub(crate) found_at: Option<super::Time>,
 }
 
 impl Stored {
     pub(crate) fn new(path: &Path) -> Stored {
-        Stored { path: path.to_owned(), files: BTreeMap::new(), damages: 0, last_ino: ROOT }
+        Stored {
+            path: path.to_owned(),
+            files: BTreeMap::new(),
+            damages: 0,
+            last_ino: ROOT,
+            found_at: None,
+        }
     }
 
     /// Reads the tree, all of which is durable. The owner of `mount_point` stands for the owner of
@@ -89,10 +97,11 @@ impl Stored {
 
     /// Builds the inode of a backing file, with its former number. An unknown file gets `access`.
     fn inode(&self, path: &Path, host: &fs::Metadata, access: Access) -> (Option<Ino>, Inode) {
+        let time = |seconds, nanos: i64| self.found_at.unwrap_or((seconds, nanos as u32));
         let times = Times {
-            read: (host.atime(), host.atime_nsec() as u32),
-            written: (host.mtime(), host.mtime_nsec() as u32),
-            changed: (host.ctime(), host.ctime_nsec() as u32),
+            read: time(host.atime(), host.atime_nsec()),
+            written: time(host.mtime(), host.mtime_nsec()),
+            changed: time(host.ctime(), host.ctime_nsec()),
         };
         let mut metadata = Metadata { access, times, ..Metadata::default() };
         let known = self.files.get(path).filter(|known| known.is(host));

@@ -7,7 +7,7 @@ use nix::unistd::{getegid, geteuid};
 
 /// Maps all ids for root, and the own ones for others. A program of an ordinary user then starts
 /// without capabilities.
-pub(super) fn write(hub: u32) -> io::Result<()> {
+pub fn write(hub: u32) -> io::Result<()> {
     for (name, own) in [("uid_map", geteuid().as_raw()), ("gid_map", getegid().as_raw())] {
         let file = format!("/proc/{hub}/{name}");
         if geteuid().is_root() && fs::write(&file, all_ids(name)?).is_ok() {

@@ -4,7 +4,7 @@ mod boots;
 mod commands;
 mod hub_inits;
 mod hub_process;
-mod id_maps;
+pub(crate) mod id_maps;
 mod init_host;
 mod launcher;
 mod namespace_host;

@@ -23,6 +23,11 @@ const VETH_INFO_PEER: u16 = 1;
 
 const CONFIGURE: Step = Step::Other("configure a network device");
 
+/// Activates the loopback device of the caller's network namespace.
+pub fn activate_loopback() -> Result<(), Refusal> {
+    Devices(NetlinkSocket::new()).activate(LOOPBACK)
+}
+
 /// Netlink socket for the network namespace in which it was created.
 pub(super) struct Devices(NetlinkSocket);
 

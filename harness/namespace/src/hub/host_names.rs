@@ -35,7 +35,7 @@ pub(super) fn mount_file(subnet: Subnet, nodes: u16) -> Result<(), Refusal> {
 }
 
 /// Names of the nodes, and the machine's other names for loopback.
-fn text(subnet: Subnet, nodes: u16, of_machine: &str) -> String {
+pub fn text(subnet: Subnet, nodes: u16, of_machine: &str) -> String {
     let mut lines: Vec<_> =
         NodeId::all(nodes).map(|node| format!("{} {node}\n", subnet.node(node))).collect();
     let is_node = |word: &str| NodeId::all(nodes).any(|node| node.to_string() == word);

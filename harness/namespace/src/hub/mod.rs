@@ -1,7 +1,7 @@
 //! The hub: a process that owns the namespaces of a run, and creates sockets in them.
 
-mod devices;
-mod host_names;
+pub(crate) mod devices;
+pub(crate) mod host_names;
 mod networks;
 
 use std::io;

@@ -76,7 +76,8 @@ pub(super) fn stop_propagation() -> nix::Result<()> {
     mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_SLAVE, None::<&str>)
 }
 
-fn mount_proc() -> nix::Result<()> {
+/// Mounts the `/proc` of the caller's pid namespace, after it has made its mounts private.
+pub fn mount_proc() -> nix::Result<()> {
     stop_propagation()?;
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     mount(Some("proc"), "/proc", Some("proc"), flags, None::<&str>)

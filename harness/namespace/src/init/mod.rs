@@ -7,10 +7,10 @@
 
 mod boot;
 mod commands;
-mod isolation;
+pub(crate) mod isolation;
 mod members;
 mod processes;
-mod shared_memory;
+pub(crate) mod shared_memory;
 
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};

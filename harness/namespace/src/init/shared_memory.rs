@@ -24,18 +24,36 @@ pub(super) fn mount_own(folder: &Path, named: &[PathBuf]) -> io::Result<()> {
         let text = format!("{} is the machine's, and outlasts power cuts", entry.display());
         note_boot_gap(folder, &text)?;
     }
-    let open = |entry| File::options().read(true).custom_flags(libc::O_PATH).open(entry);
-    let kept: Vec<_> = needed.union(&named).filter_map(|it| Some((it, open(it).ok()?))).collect();
+    let kept = KeptEntries::open(&needed | &named);
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
     if let Err(errno) = mount(Some("shm"), &shm, Some("tmpfs"), flags, Some("mode=1777")) {
         return note_boot_gap(folder, &format!("/dev/shm outlasts power cuts: {errno}"));
     }
-    for (entry, file) in kept {
-        if file.metadata()?.is_dir() { fs::create_dir(entry) } else { fs::write(entry, "") }?;
-        let (source, none) = (format!("/proc/self/fd/{}", file.as_raw_fd()), None::<&str>);
-        mount(Some(source.as_str()), entry, none, MsFlags::MS_BIND | MsFlags::MS_REC, none)?;
+    kept.restore()
+}
+
+/// Entries of a folder that stay visible when a new file system covers it.
+pub struct KeptEntries(Vec<(PathBuf, File)>);
+
+impl KeptEntries {
+    /// Opens the entries, before they are covered.
+    pub fn open(entries: BTreeSet<PathBuf>) -> KeptEntries {
+        let open = |entry: PathBuf| {
+            let file = File::options().read(true).custom_flags(libc::O_PATH).open(&entry).ok()?;
+            Some((entry, file))
+        };
+        KeptEntries(entries.into_iter().filter_map(open).collect())
     }
-    Ok(())
+
+    /// Mounts each entry at its former path.
+    pub fn restore(&self) -> io::Result<()> {
+        for (entry, file) in &self.0 {
+            if file.metadata()?.is_dir() { fs::create_dir(entry) } else { fs::write(entry, "") }?;
+            let (source, none) = (format!("/proc/self/fd/{}", file.as_raw_fd()), None::<&str>);
+            mount(Some(source.as_str()), entry, none, MsFlags::MS_BIND | MsFlags::MS_REC, none)?;
+        }
+        Ok(())
+    }
 }
 
 /// Whether a path is a program, or lies in the folder of a system.
@@ -45,7 +63,7 @@ fn is_installed(path: &Path) -> bool {
 }
 
 /// Entries of `shm` through which the paths lead, also by links.
-fn entries_with(shm: &Path, paths: &[PathBuf]) -> BTreeSet<PathBuf> {
+pub fn entries_with(shm: &Path, paths: &[PathBuf]) -> BTreeSet<PathBuf> {
     let resolved = paths.iter().flat_map(|it| it.ancestors()).flat_map(fs::canonicalize);
     let entry = |path: PathBuf| Some(shm.join(path.strip_prefix(shm).ok()?.iter().next()?));
     let entries = resolved.chain(paths.iter().cloned()).filter_map(entry);

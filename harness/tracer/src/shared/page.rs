@@ -114,6 +114,10 @@ impl Page {
         skew.node_time(now).max(self.word(LATEST)).saturating_add(duration)
     }
 
+    pub(crate) fn set_readings(&self, clock: Clock, count: u64) {
+        self.mapping.words()[READINGS + clock as usize].store(count, SeqCst);
+    }
+
     pub(crate) fn count_translation(&self) {
         self.increment(TRANSLATED);
     }

@@ -161,7 +161,7 @@ impl Calls {
     }
 
     fn begin_write_out(&self, tracee: &Tracee) -> Option<Call> {
-        let report = self.syncs.as_ref()?.write_out(tracee).transpose()?;
+        let report = Report::of_write_out(tracee, self.syncs.as_ref()?.device).transpose()?;
         Some(report.map_or_else(Call::Gap, Call::Reported))
     }
 

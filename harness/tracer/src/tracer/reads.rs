@@ -26,6 +26,10 @@ impl Reads {
         Some(())
     }
 
+    pub(super) fn watched(&self) -> impl Iterator<Item = FileId> {
+        self.watches.iter().map(|it| it.1)
+    }
+
     pub(super) fn is_watched(&self, id: FileId) -> bool {
         self.watches.iter().any(|it| it.1 == id)
     }

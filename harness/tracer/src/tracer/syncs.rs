@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::SeqCst;
@@ -54,7 +55,7 @@ impl Syncs {
         let counter = Arc::clone(&reported);
         super::spawn(Box::new(move || {
             // After a failure the power is being cut, so no such call may return any more.
-            while queue.recv().is_ok_and(|report| report.deliver(page, device).is_ok()) {
+            while queue.recv().is_ok_and(|report| report.deliver(page, device, ".").is_ok()) {
                 counter.fetch_add(1, SeqCst);
                 super::wake();
             }
@@ -73,32 +74,34 @@ impl Syncs {
     pub(super) fn reported(&self) -> u64 {
         self.reported.load(SeqCst)
     }
+}
 
+impl Report {
     /// Report for the `sync_file_range` or `fadvise64` that a thread enters, should it succeed.
-    pub(super) fn write_out(&self, tracee: &Tracee) -> Result<Option<Report>, GapKind> {
+    pub(super) fn of_write_out(tracee: &Tracee, device: u64) -> Result<Option<Report>, GapKind> {
         let [fd, offset, length, ..] = tracee.arguments();
         let Some(file) = tracee.file(fd as i32) else {
             // No correct program relies on advice.
             let is_advice = tracee.call() == libc::SYS_fadvise64;
             return if is_advice { Ok(None) } else { Err(GapKind::WriteOut) };
         };
-        Ok((file.is_regular && file.id.device == self.device).then(|| Report::Sent {
+        Ok((file.is_regular && file.id.device == device).then(|| Report::Sent {
             thread: tracee.id,
             descriptor_path: tracee.descriptor_path(fd as i32),
             inode: file.id.inode,
             range: pages(offset, length),
         }))
     }
-}
 
-impl Report {
-    fn deliver(self, page: &Page, device: u64) -> nix::Result<()> {
+    /// Tells the file system that has `device`, and is mounted at `root`.
+    pub(super) fn deliver(self, page: &Page, device: u64, root: &str) -> nix::Result<()> {
+        let notify = |words: &str| notify(root, words);
         let maps = |thread| fs::read(format!("/proc/{thread}/maps")).unwrap_or_default();
         match self {
-            Self::Sync(Some(path)) if is_on_no_disk(&path, ".") => {}
+            Self::Sync(Some(path)) if is_on_no_disk(&path, root) => {}
             Self::Sync(_) => {
-                let is_complete = write_mapped_files().unwrap_or(false);
-                look_up(NAME)?;
+                let is_complete = write_mapped_files(root.as_ref()).unwrap_or(false);
+                look_up(&format!("{root}/{NAME}"))?;
                 if !is_complete {
                     page.count_gap(GapKind::MappedFile);
                 }
@@ -149,8 +152,8 @@ fn is_on_no_disk(path: &str, data: &str) -> bool {
 }
 
 /// Gives a notice. Returns false if the node has closed its data directory to the tracer.
-fn notify(words: &str) -> nix::Result<bool> {
-    match look_up(&format!("{NAME} {words}")) {
+fn notify(root: &str, words: &str) -> nix::Result<bool> {
+    match look_up(&format!("{root}/{NAME} {words}")) {
         Err(Errno::EACCES) => Ok(false),
         other => other.map(|()| true),
     }
@@ -172,8 +175,8 @@ fn pages(offset: u64, length: u64) -> Range<u64> {
 
 /// Writes stores through `mmap` to the file system, because `sync` may not wait for them on FUSE.
 /// The kernel has written those of earlier mappings. Returns whether it reached every file.
-fn write_mapped_files() -> io::Result<bool> {
-    let (root, tracer) = (std::env::current_dir()?, std::process::id().to_string());
+fn write_mapped_files(data: &Path) -> io::Result<bool> {
+    let (root, tracer) = (std::path::absolute(data)?, std::process::id().to_string());
     let (mut files, mut is_complete) = (BTreeSet::new(), true);
     for process in fs::read_dir("/proc")?.flatten().map(|it| it.path()) {
         let status = fs::read(process.join("status")).unwrap_or_default();
@@ -190,7 +193,7 @@ fn write_mapped_files() -> io::Result<bool> {
         files.extend(paths.filter_map(|it| Some(it.strip_prefix(&root).ok()?.to_owned())));
     }
     for path in files {
-        is_complete &= File::open(path).is_ok_and(|file| sys::write_back(&file).is_ok());
+        is_complete &= File::open(data.join(path)).is_ok_and(|file| sys::write_back(&file).is_ok());
     }
     Ok(is_complete)
 }

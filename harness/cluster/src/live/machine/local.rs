@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::task::spawn_blocking;
 use tribunal_disk::{Damage, Disk};
 use tribunal_history::{CrashPoint, FaultId, NodeId};
-use tribunal_tracer::Control;
+use tribunal_tracer::{Control, VirtualTime};
 
 use super::cut_text::cut_text;
 use super::{Answer, FOLDER, MachineOptions, MachinePlace, MachineState, Order};
@@ -55,6 +55,26 @@ impl LocalMachine {
         }
         let (had_clock_fault, disk_faults) = Default::default();
         Ok(LocalMachine { node, folder, tracer, disk, had_clock_fault, disk_faults })
+    }
+
+    /// Makes clocks and disk follow a supervisor's time. Call it before the first order.
+    pub fn follow(&self, time: &Arc<VirtualTime>) {
+        self.tracer.follow(Arc::clone(time));
+        if let Some(disk) = &self.disk {
+            let (clock, time) = (Arc::clone(&self.tracer), Arc::clone(time));
+            disk.use_clock(move || clock.file_time_ns());
+            disk.follow(move || time.elapsed());
+        }
+    }
+
+    /// Folder through which tracer and mount reach this machine.
+    pub fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    /// Disk of the node, if it has one.
+    pub const fn disk(&self) -> Option<&Disk> {
+        self.disk.as_ref()
     }
 
     /// Carries out an order. It may wait for I/O.

@@ -1,7 +1,7 @@
 //! Orders to the tracer and the disk of a node. They are data, so both may be on another machine.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::{CrashPoint, DiskFault, FaultId, FaultKind, NodeReading};
+use tribunal_history::{CrashPoint, DiskFault, FaultId, FaultKind, NodeId, NodeReading};
 
 use crate::BoxFuture;
 use crate::observations::Observations;
@@ -77,4 +77,13 @@ pub struct MachineState {
     pub(in crate::live) facts: Vec<(String, String)>,
     /// Calls that were not followed, and could explain a violation.
     pub(in crate::live) gaps: Vec<(String, Vec<crate::Gap>)>,
+}
+
+impl MachineState {
+    /// State of a machine that cannot be asked. It could explain any violation.
+    pub fn unknown(node: NodeId, reason: &dyn std::fmt::Display) -> MachineState {
+        let text = format!("{node}: the state of its clocks and disk is unknown ({reason})");
+        let gaps = vec![(text, vec![crate::Gap::Failure { since: None }])];
+        MachineState { gaps, ..MachineState::default() }
+    }
 }

@@ -57,7 +57,7 @@ impl NodeSupervisor {
 }
 
 /// Absolute paths in a command, also within words such as `--config=/a` and `/a:/b`.
-fn paths_in(program: &Path, args: &[String], env: &[(String, String)]) -> BTreeSet<PathBuf> {
+pub fn paths_in(program: &Path, args: &[String], env: &[(String, String)]) -> BTreeSet<PathBuf> {
     let is_separator = |c: char| c.is_whitespace() || "=:,;'\"<>()".contains(c);
     let words = args.iter().chain(env.iter().map(|(_, value)| value));
     let parts = words.flat_map(|word| word.split(is_separator).chain([word.as_str()]));

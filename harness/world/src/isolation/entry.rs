@@ -1,0 +1,106 @@
+//! Life of the supervisor's process: isolation, supervision, and the copy of the data.
+
+use std::fs::File;
+use std::os::fd::OwnedFd;
+use std::path::{Path, PathBuf};
+use std::{env, io};
+
+use nix::sched::{CloneFlags, unshare};
+use nix::sys::prctl::set_name;
+use nix::sys::stat::{Mode, umask};
+use nix::unistd::{AccessFlags, access, setsid};
+use tribunal_cluster::THIS_PROGRAM;
+use tribunal_namespace::isolating::{Refusal, Step, activate_loopback, mount_proc, send};
+
+use super::{Report, folders, names, node_data};
+use crate::{Ending, WorldOptions};
+
+/// Runs the world as the first process of its pid namespace, and reports the result to `channel`.
+/// Returns the exit code.
+pub(super) fn run(options: &WorldOptions, channel: &OwnedFd) -> i32 {
+    let _ = set_name(c"tribunal-world");
+    let sent = isolate_and_supervise(options, channel).and_then(|it| send(channel, &it, &[]));
+    i32::from(sent.or_else(|error| send(channel, &Report::Failed(error.to_string()), &[])).is_err())
+}
+
+fn isolate_and_supervise(options: &WorldOptions, channel: &OwnedFd) -> io::Result<Report> {
+    // These paths may be hidden afterwards.
+    let trace = open(options.trace.as_deref(), |path| File::create(path))?;
+    let expected = open(options.expected.as_deref(), |path| File::open(path))?;
+    let program = find_program(options)?;
+    if let Err(refusal) = isolate(options, &program) {
+        return Ok(Report::Refused(refusal.explain()));
+    }
+    send(channel, &Report::Ready, &[])?;
+    let ending = supervise(options, program, [trace, expected])?;
+    if options.keeps_data && options.run_folder.is_some() {
+        node_data::copy_out(options.nodes);
+    }
+    Ok(Report::Ended(Box::new(ending)))
+}
+
+fn open(path: Option<&Path>, how: fn(&Path) -> io::Result<File>) -> io::Result<Option<File>> {
+    let Some(path) = path else { return Ok(None) };
+    let named = |error| io::Error::other(format!("cannot open {}: {error}", path.display()));
+    how(path).map(Some).map_err(named)
+}
+
+fn find_program(options: &WorldOptions) -> io::Result<PathBuf> {
+    let Some(program) = &options.program else { return Ok(THIS_PROGRAM.into()) };
+    let mut candidates = vec![program.clone()];
+    if program.components().count() == 1 {
+        let lists = options.env.iter().filter(|(name, _)| name == "PATH");
+        candidates =
+            lists.flat_map(|it| env::split_paths(&it.1)).map(|it| it.join(program)).collect();
+    }
+    let found =
+        candidates.into_iter().find(|it| it.is_file() && access(it, AccessFlags::X_OK).is_ok());
+    found.ok_or_else(|| io::Error::other(format!("there is no program {}", program.display())))
+}
+
+fn isolate(options: &WorldOptions, program: &Path) -> Result<(), Refusal> {
+    for (flag, name) in [
+        (CloneFlags::CLONE_NEWNS, "mnt"),
+        (CloneFlags::CLONE_NEWNET, "net"),
+        (CloneFlags::CLONE_NEWIPC, "ipc"),
+        (CloneFlags::CLONE_NEWUTS, "uts"),
+    ] {
+        unshare(flag).map_err(Step::Namespace(name).failed())?;
+    }
+    mount_proc().map_err(Step::MountProc.failed())?;
+    // It carries nothing, but programs ask for a list of the devices.
+    activate_loopback()?;
+    // Without a terminal, no program can wait for the user.
+    setsid().map_err(Step::Other("leave the terminal").failed())?;
+    umask(Mode::from_bits_truncate(0o022));
+    let files = names::files(options.nodes);
+    folders::mount_all(options, program)
+        .map_err(Step::Other("mount a private /tmp and /run").failed())?;
+    names::install(&files).map_err(Step::Other("mount a private /etc/hosts").failed())
+}
+
+#[cfg(target_arch = "x86_64")]
+fn supervise(
+    options: &WorldOptions,
+    program: PathBuf,
+    [trace, expected]: [Option<File>; 2],
+) -> io::Result<Ending> {
+    crate::supervisor::supervise(crate::supervisor::Setup {
+        seed: options.seed,
+        program,
+        args: options.args.clone(),
+        env: options.env.clone(),
+        is_controller: options.program.is_none(),
+        time_limit: options.time_limit.as_nanos().try_into().unwrap_or(i64::MAX),
+        real_limit: options.real_limit,
+        clock_file: crate::layout::CLOCK_FILE.into(),
+        own_folders: folders::own().into_iter().map(|(folder, _)| folder).collect(),
+        trace,
+        expected,
+    })
+}
+
+#[cfg(not(target_arch = "x86_64"))]
+fn supervise(_: &WorldOptions, _: PathBuf, _: [Option<File>; 2]) -> io::Result<Ending> {
+    Err(io::ErrorKind::Unsupported.into())
+}

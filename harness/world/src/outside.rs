@@ -1,0 +1,14 @@
+//! Start and end of a world, as the process that wants it sees them.
+
+mod environment;
+mod inside_command;
+mod options;
+mod probe;
+mod running_world;
+
+pub use environment::base_environment;
+pub use inside_command::{INSIDE_COMMAND, run_inside};
+pub use options::WorldOptions;
+pub use probe::probe;
+pub(crate) use running_world::broken;
+pub use running_world::{Interrupter, RunningWorld};

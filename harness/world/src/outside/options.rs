@@ -1,0 +1,60 @@
+//! Description of a world.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tribunal_history::Seed;
+
+use super::base_environment;
+
+/// Program, files and limits of a world.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct WorldOptions {
+    /// Seed of everything that the supervisor draws.
+    pub seed: Seed,
+    /// Number of nodes that get a name and a data directory.
+    pub nodes: u16,
+    /// First program. `None` starts `tribunal` itself, as the controller.
+    pub program: Option<PathBuf>,
+    /// Its arguments.
+    pub args: Vec<OsString>,
+    /// Its whole environment.
+    pub env: Vec<(OsString, OsString)>,
+    /// Folder that appears at [`RUN_FOLDER`](crate::RUN_FOLDER).
+    pub run_folder: Option<PathBuf>,
+    /// Whether that folder gets a copy of the nodes' data at the end.
+    pub keeps_data: bool,
+    /// Paths that must stay visible although the world has its own `/tmp` and similar folders. The
+    /// working directory and the paths in `args` and `env` need no entry.
+    pub kept: Vec<PathBuf>,
+    /// Virtual time after which the world fails.
+    pub time_limit: Duration,
+    /// Real time after which the world fails.
+    pub real_limit: Duration,
+    /// File to which the trace of all calls is written.
+    pub trace: Option<PathBuf>,
+    /// Trace with which the calls are compared.
+    pub expected: Option<PathBuf>,
+}
+
+impl WorldOptions {
+    /// World without nodes, for up to a virtual day and a real hour.
+    pub fn new(seed: Seed, args: Vec<OsString>) -> WorldOptions {
+        WorldOptions {
+            seed,
+            nodes: 0,
+            program: None,
+            args,
+            env: base_environment(),
+            run_folder: None,
+            keeps_data: true,
+            kept: Vec::new(),
+            time_limit: Duration::from_secs(86_400),
+            real_limit: Duration::from_secs(3_600),
+            trace: None,
+            expected: None,
+        }
+    }
+}

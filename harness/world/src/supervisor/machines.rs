@@ -1,0 +1,203 @@
+//! Clock faults and disks of the nodes. `docs/design/virtual-machines.md` has the rules.
+//!
+//! Each node has the `LocalMachine` of a live run, which follows virtual time here. The supervisor
+//! takes the place of its tracer.
+
+mod disk_calls;
+mod machine_thread;
+mod observations;
+mod shared_memory;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use nix::mount::{MntFlags, umount2};
+use nix::unistd::Pid;
+use tribunal_cluster::MachineOptions;
+use tribunal_cluster::launching::{
+    Answer, LocalMachine, MachinePlace, MachineState, Order, data_folder,
+};
+use tribunal_disk::{Deferrals, Disk};
+use tribunal_history::NodeId;
+use tribunal_tracer::{Clock, Follower, VirtualTime};
+
+use super::World;
+use super::clocks::origin;
+use crate::isolation::folders::bind;
+use crate::layout::{MACHINES, data_of};
+use crate::{GapKind, HostId};
+use disk_calls::Unfinished;
+use machine_thread::MachineThread;
+use observations::Observer;
+use shared_memory::SharedMemory;
+
+const CLOCKS: [Clock; 2] = [Clock::Wall, Clock::Monotonic];
+
+/// Machines of all nodes; none if the run has no faults of clocks or disks.
+pub(super) struct Machines {
+    time: Arc<VirtualTime>,
+    by_host: BTreeMap<HostId, Machine>,
+    observer: Option<Observer>,
+}
+
+impl Default for Machines {
+    fn default() -> Machines {
+        let time = Arc::new(VirtualTime::new(origin));
+        Machines { time, by_host: BTreeMap::new(), observer: None }
+    }
+}
+
+impl Machines {
+    /// Host whose mounted disk is this device.
+    pub(super) fn host_of_disk(&self, device: u64) -> Option<HostId> {
+        let mut mounted = self.by_host.iter().filter(|(_, machine)| machine.is_mounted);
+        mounted.find(|(_, machine)| machine.follower.device() == device).map(|(host, _)| *host)
+    }
+}
+
+struct Machine {
+    node: NodeId,
+    thread: MachineThread,
+    folder: PathBuf,
+    follower: Follower,
+    /// `None` without a disk.
+    deferrals: Option<Deferrals>,
+    is_mounted: bool,
+    /// Calls that wait for the disk, by their threads.
+    unfinished: BTreeMap<Pid, Unfinished>,
+    /// Thread that has reached the crash point of a send.
+    held_sender: Option<Pid>,
+    shared_memory: SharedMemory,
+}
+
+impl Machine {
+    fn open(options: MachineOptions, node: NodeId, time: Arc<VirtualTime>) -> io::Result<Machine> {
+        let thread = MachineThread::start(move || {
+            let machine = LocalMachine::open(&options, MACHINES.as_ref(), node);
+            machine.inspect(|it| it.follow(&time)).map_err(io::Error::other)
+        })?;
+        let (folder, deferrals) =
+            thread.run(|it| (it.folder().to_owned(), it.disk().map(Disk::deferrals)))?;
+        if deferrals.is_some() {
+            // While the node is down, commands find the files behind its disk at the same path.
+            bind(&data_folder(MACHINES.as_ref(), node), &data_of(node))?;
+        }
+        Ok(Machine {
+            node,
+            thread,
+            follower: Follower::open(&folder)?,
+            folder,
+            deferrals,
+            is_mounted: false,
+            unfinished: BTreeMap::new(),
+            held_sender: None,
+            shared_memory: SharedMemory::default(),
+        })
+    }
+
+    fn unmount(&mut self) -> io::Result<()> {
+        if std::mem::take(&mut self.is_mounted) {
+            // The kernel would drop the requests that are still queued.
+            self.thread.run(|it| it.disk().map(Disk::catch_up))?;
+            umount2(&data_of(self.node), MntFlags::MNT_DETACH)?;
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Machine {
+    fn drop(&mut self) {
+        // After a failure, the copy of the data leaves its note.
+        let _ = self.unmount();
+    }
+}
+
+impl World {
+    /// Gives the disks the time, for the calls at which the next thread does not stop.
+    pub(super) fn before_turn(&mut self, _host: HostId) {
+        self.machines.time.set(self.now);
+    }
+
+    pub(super) fn open_machines(&mut self, nodes: u16, options: &str) -> io::Result<()> {
+        let options = MachineOptions::from_text(options).ok_or(io::ErrorKind::InvalidInput)?;
+        for node in NodeId::all(nodes) {
+            let machine = Machine::open(options.clone(), node, Arc::clone(&self.machines.time))?;
+            self.machines.by_host.insert(HostId(node.0), machine);
+        }
+        Ok(())
+    }
+
+    fn machine(&mut self, node: NodeId) -> io::Result<&mut Machine> {
+        let machine = self.machines.by_host.get_mut(&HostId(node.0));
+        machine.ok_or_else(|| io::Error::other(format!("{node} has no clocks or disk of its own")))
+    }
+
+    pub(super) fn mount_disk(&mut self, node: NodeId) -> io::Result<()> {
+        let (machine, data) = (self.machine(node)?, data_of(node));
+        // A start that was given up has left its mount.
+        if !machine.is_mounted {
+            tribunal_disk::mount(&machine.folder, &data).map_err(io::Error::other)?;
+            machine.is_mounted = true;
+        }
+        machine.follower.begin_start(&data)
+    }
+
+    pub(super) fn give_order(&mut self, node: NodeId, order: Order) -> io::Result<Answer> {
+        let host = HostId(node.0);
+        self.update_machine(host);
+        if matches!(order, Order::Settle(true)) {
+            self.reboot(host);
+            self.machine(node)?.shared_memory.remove_all();
+        }
+        let machine = self.machine(node)?;
+        if matches!(order, Order::Settle(_)) {
+            machine.unmount()?;
+        }
+        let answer = machine.thread.run(move |it| {
+            it.disk().into_iter().for_each(Disk::catch_up);
+            it.carry_out(&order)
+        })?;
+        self.follow_machine(node)?;
+        answer.map_err(io::Error::other)
+    }
+
+    pub(super) fn machine_state(&mut self, node: NodeId) -> io::Result<MachineState> {
+        self.update_machine(HostId(node.0));
+        self.machine(node)?.thread.run(MachinePlace::state)
+    }
+
+    /// Records what a node has done without a stop.
+    pub(super) fn update_machine(&mut self, host: HostId) {
+        let readings = CLOCKS.map(|clock| (clock, self.readings(host, clock)));
+        let processes = self.processes_of(host, None);
+        let Some(machine) = self.machines.by_host.get_mut(&host) else { return };
+        readings.into_iter().for_each(|(clock, count)| machine.follower.set_readings(clock, count));
+        machine.follower.catch_up(&processes);
+        machine.unfinished.retain(|thread, _| self.threads.contains_key(thread));
+        if machine.deferrals.as_ref().is_some_and(Deferrals::take_mapped_writes) {
+            let what =
+                "stores to a mapped file, which the kernel may write to the disk at any time";
+            self.gap(host, GapKind::Unrepeatable, what);
+        }
+    }
+
+    /// Applies the clocks and holds that an order has changed.
+    fn follow_machine(&mut self, node: NodeId) -> io::Result<()> {
+        let (machine, host) = (self.machine(node)?, HostId(node.0));
+        let skews = CLOCKS.map(|clock| (clock, machine.follower.skew(clock)));
+        let held = machine.unfinished.iter().filter(|(_, call)| call.is_held);
+        let held: Vec<Pid> = held.map(|(thread, _)| *thread).collect();
+        if let Some(sender) = machine.held_sender.take_if(|_| !machine.follower.holds_send()) {
+            self.release(sender);
+        }
+        held.into_iter().for_each(|thread| self.wake(thread));
+        for (clock, skew) in skews {
+            if skew != self.skew(host, clock) {
+                self.set_skew(host, clock, skew);
+            }
+        }
+        Ok(())
+    }
+}

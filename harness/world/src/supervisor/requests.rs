@@ -1,0 +1,84 @@
+//! Answers to the controller's requests.
+
+use std::io;
+
+use nix::sys::statvfs::statvfs;
+use serde::Serialize;
+use tribunal_cluster::NodeOutage;
+use tribunal_history::NodeId;
+
+use super::World;
+use super::call::Call;
+use crate::layout::OWN_FOLDERS;
+use crate::protocol::Request;
+use crate::{GapKind, HostId};
+
+/// Share of a file system below which the free part may be too small for a node's next file.
+const FULL_BELOW_ONE_IN: u64 = 8;
+
+impl World {
+    /// Carries out a [`Request`]. The answer is a `Result` with a text as its error.
+    pub(super) fn answer_request(&mut self, call: &Call, request: &[u8]) -> Vec<u8> {
+        let request = match serde_json::from_slice(request) {
+            Ok(request) => request,
+            Err(error) => return encode::<()>(Err(error.into())),
+        };
+        match request {
+            Request::Open { nodes, machines } => {
+                self.network.set_hosts(nodes);
+                return encode(machines.map_or(Ok(()), |it| self.open_machines(nodes, &it)));
+            }
+            Request::NextChild(member) => self.set_next_child(call.thread, member),
+            Request::SetOutage { node, program, to } => {
+                return encode(Ok(self.set_outage(node, program, to)));
+            }
+            Request::SetLink((from, to), state) => self.network.set_link(self.now, from, to, state),
+            Request::Counters((from, to)) => return encode(Ok(self.network.counters(from, to))),
+            Request::SetSilent(node, is_silent) => {
+                self.network.set_silent(self.now, HostId(node.0), is_silent);
+            }
+            Request::Mount(node) => return encode(self.mount_disk(node)),
+            Request::Order(node, order) => return encode(self.give_order(node, order)),
+            Request::State(node) => return encode(self.machine_state(node)),
+            Request::Observe { pipe, actions } => {
+                return encode(self.observe(call, pipe, &actions));
+            }
+        }
+        encode(Ok(()))
+    }
+
+    /// Returns the number of processes. No thread runs between the first and the last.
+    fn set_outage(&mut self, node: NodeId, program: Option<u32>, to: NodeOutage) -> usize {
+        let host = HostId(node.0);
+        let processes = self.processes_of(host, program);
+        if to.is_down() {
+            self.update_machine(host);
+            self.note_full_folders(host);
+        }
+        for process in &processes {
+            match to {
+                NodeOutage::Killed | NodeOutage::PowerCut => self.kill_process(*process),
+                NodeOutage::Paused => self.set_paused(*process, true),
+                NodeOutage::Free => self.set_paused(*process, false),
+            }
+        }
+        processes.len()
+    }
+
+    /// Our limit must not count against a node. The controller kills the rest of a node that has
+    /// ended by itself, so this follows every end.
+    fn note_full_folders(&mut self, host: HostId) {
+        for (folder, bytes) in OWN_FOLDERS {
+            let Ok(space) = statvfs(folder) else { continue };
+            if space.blocks_free() < space.blocks() / FULL_BELOW_ONE_IN || space.files_free() == 0 {
+                let what = format!("a nearly full {folder}, which has {} GiB", bytes >> 30);
+                self.gap(host, GapKind::Inexact, what);
+            }
+        }
+    }
+}
+
+fn encode<T: Serialize>(answer: io::Result<T>) -> Vec<u8> {
+    // The controller takes an empty answer as an error.
+    serde_json::to_vec(&answer.map_err(|error| error.to_string())).unwrap_or_default()
+}
