@@ -69,14 +69,14 @@ impl Network {
             let own_v4 = bound.filter(|it| it.is_ipv4() && to.is_ipv4());
             to.set_ip(own_v4.unwrap_or(localhost(to.is_ipv6() && own.is_ipv6())));
         }
-        if to.is_ipv4() && own.is_ipv6() && (socket.options.is_v6_only() || bound.is_some()) {
+        if to.is_ipv4() && socket.options.is_v6_only() {
             return Err(Errno::ENETUNREACH);
         }
         if to.is_ipv6() && own.is_ipv4() {
             return Err(Errno::EAFNOSUPPORT);
         }
         let host = self.host_at(socket.host, to.ip()).ok_or(Errno::ENETUNREACH)?;
-        let source = match bound {
+        let source = match bound.filter(|it| it.is_ipv4() == to.is_ipv4()) {
             Some(bound) if is_loopback(bound) && host != socket.host => return Err(Errno::EINVAL),
             Some(bound) => bound,
             None if is_loopback(to.ip()) => localhost(to.is_ipv6()),

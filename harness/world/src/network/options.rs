@@ -69,6 +69,8 @@ fn rule(name: Name) -> Option<(i32, Values)> {
         }
         (SOL_IP, libc::IP_MTU_DISCOVER) | (SOL_IPV6, libc::IPV6_MTU_DISCOVER) => (1, Between(0, 5)),
         (SOL_SOCKET, libc::SO_DEBUG | libc::SO_TIMESTAMP)
+        | (SOL_IP, libc::IP_MULTICAST_IF)
+        | (SOL_IPV6, libc::IPV6_MULTICAST_IF)
         | (SOL_IP, libc::IP_RECVTOS | libc::IP_RECVTTL | libc::IP_FREEBIND)
         | (SOL_IPV6, libc::IPV6_RECVTCLASS | libc::IPV6_RECVHOPLIMIT) => (0, Off),
         _ => return None,

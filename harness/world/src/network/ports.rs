@@ -6,6 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use nix::errno::Errno;
 use tribunal_history::{Random, Seed};
 
+use super::addresses::wildcard;
 use super::options::{REUSE_ADDRESS, REUSE_PORT};
 use super::{Network, Protocol, Socket, SocketId, State};
 use crate::ids::HostId;
@@ -80,13 +81,14 @@ impl Network {
         if !is_available {
             return Err(Errno::EADDRNOTAVAIL);
         }
-        let before = std::mem::replace(&mut self.socket_mut(id).local, address);
+        let unbound = SocketAddr::new(wildcard(socket.is_v6), socket.local.port());
+        self.socket_mut(id).local = address;
         let held = match address.port() {
             0 => self.ensure_port(id),
             port => self.check_port(id).map(|()| self.hold_port(id, port)),
         };
         let socket = self.socket_mut(id);
-        held.inspect_err(|_| socket.local = before)?;
+        held.inspect_err(|_| socket.local = unbound)?;
         socket.peer = None;
         socket.has_chosen_port = address.port() != 0;
         socket.has_chosen_address |= !ip.is_unspecified();
@@ -102,7 +104,11 @@ impl Network {
         let conflicts = |other: &Socket| {
             let both = |name| socket.options.is_on(name) && other.options.is_on(name);
             let shares = both(REUSE_PORT) || (both(REUSE_ADDRESS) && other.state != State::Listen);
-            !shares && (socket.covers(other.local.ip()) || other.covers(socket.local.ip()))
+            // To Linux, a connection over IPv6 has an IPv4 address too, unless it is only for IPv6.
+            let overlaps = socket.covers(other.local.ip())
+                || other.covers(socket.local.ip())
+                || (socket.local.ip() == Ipv4Addr::UNSPECIFIED && !other.options.is_v6_only());
+            overlaps && !shares
         };
         let mut others = self.ports.holders.at(port_of(socket)).filter(|other| *other != id);
         if others.any(|it| conflicts(self.socket(it))) { Err(Errno::EADDRINUSE) } else { Ok(()) }

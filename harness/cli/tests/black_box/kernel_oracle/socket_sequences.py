@@ -6,6 +6,7 @@ Usage: socket_sequences.py [FIRST_SEED COUNT]. It uses fixed ports, so give it i
 import ctypes
 import errno
 import fcntl
+import os
 import random
 import select
 import socket as net
@@ -42,6 +43,7 @@ class Sequence:
         self.port = 2000 + seed % 15000 * 2
         self.kind = net.SOCK_DGRAM if seed % 4 == 3 else net.SOCK_STREAM
         self.sockets: list[net.socket] = []
+        self.roles: dict[net.socket, str] = {}
         self.lines = [f"seed {seed}"]
         self.levels = select.poll()
         self.edges = select.epoll()
@@ -64,6 +66,7 @@ class Sequence:
 
     def accept(self, listener: net.socket) -> Any:
         socket, peer = listener.accept()
+        self.roles[socket] = "connect"
         return self.add(socket).fileno(), peer
 
     def close(self, socket: net.socket) -> None:
@@ -86,7 +89,20 @@ class Sequence:
             select.select([], [], [], 0.001)
         raise TimeoutError("\n".join(self.lines))
 
+    def is_left_out(self, socket: net.socket, name: str, args: tuple[Any, ...]) -> bool:
+        """Whether the call changes a socket's role in a way that the design page excludes."""
+        if self.kind == net.SOCK_DGRAM:
+            role = str("." in args[0][0]) if name == "connect" else None
+        elif name == "shutdown":
+            self.roles.setdefault(socket, "listen")
+            role = None
+        else:
+            role = name if name in ("connect", "listen") else None
+        return role is not None and self.roles.setdefault(socket, role) != role
+
     def call(self, socket: net.socket, function: Callable[..., Any], *args: Any) -> None:
+        if self.is_left_out(socket, function.__name__, args):
+            return
         line = f"{socket.fileno()} {function.__name__}{args}"
         try:
             result = shown(function(socket, *args))
@@ -144,6 +160,7 @@ class Sequence:
 
 
 if __name__ == "__main__":
+    os.closerange(3, 64)  # Inherited descriptors would shift the numbers.
     first, count = map(int, sys.argv[1:] or ["0", "60"])
     for number in range(first, first + count):
         Sequence(number).run()

@@ -128,12 +128,13 @@ impl Network {
         local: SocketAddr,
         peer: SocketAddr,
     ) -> Option<SocketId> {
-        let &Socket { host, is_v6, has_chosen_address, .. } = self.socket(parent);
+        let &Socket { host, is_v6, has_chosen_address, shutdown, .. } = self.socket(parent);
         let options = self.socket(parent).options.clone();
         let id = self.open(host, Protocol::Tcp, is_v6).ok()?;
         let socket = self.socket_mut(id);
         (socket.local, socket.peer, socket.options) = (local, Some(peer), options);
         (socket.is_orphan, socket.has_chosen_address) = (true, has_chosen_address);
+        socket.shutdown = shutdown;
         self.hold_port(id, local.port());
         self.connections.insert((host, local, peer), id);
         Some(id)

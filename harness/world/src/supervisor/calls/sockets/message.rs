@@ -10,6 +10,7 @@ use super::address::{self, RawAddress};
 use super::field;
 use crate::network::{Datagram, Name, Socket};
 use crate::supervisor::call::Call;
+use crate::supervisor::calls::reads::{buffers_of, flags_of};
 use crate::supervisor::memory::Buffers;
 
 /// Maximum number of buffers in a message, and of messages in a call.
@@ -41,17 +42,14 @@ enum Form {
 
 impl Message {
     pub(super) fn of(call: &Call) -> Result<Message, Errno> {
-        let [_, at, count, _, name_at, _] = call.args;
-        let of_file = |buffers| Message { buffers, flags: 0, name_at: 0, form: Form::File };
-        match call.number {
-            libc::SYS_read | libc::SYS_write => Ok(of_file(Buffers::one(at, count as _))),
-            libc::SYS_readv | libc::SYS_writev => call.memory.buffers(at, count as _).map(of_file),
-            libc::SYS_recvmsg | libc::SYS_sendmsg => Message::at(call, at, call.int(2)),
-            _ => {
-                let buffers = Buffers::one(at, count as _);
-                Ok(Message { buffers, flags: call.int(3), name_at, form: Form::Arguments })
+        let (flags, name_at, form) = match (call.number, flags_of(call)) {
+            (_, None) => (0, 0, Form::File),
+            (libc::SYS_recvfrom | libc::SYS_sendto, Some(flags)) => {
+                (flags, call.args[4], Form::Arguments)
             }
-        }
+            (_, Some(flags)) => return Message::at(call, call.args[1], flags),
+        };
+        Ok(Message { buffers: buffers_of(call)?, flags, name_at, form })
     }
 
     /// One of the messages of `sendmmsg` or `recvmmsg`.
@@ -67,7 +65,7 @@ impl Message {
         }
         let (name_length, control_length) = (name_length as i32, control_length as usize);
         let form = Form::Header { at, name_length, control_at, control_length };
-        Ok(Message { buffers: call.memory.buffers(vector, count as _)?, flags, name_at, form })
+        Ok(Message { buffers: call.memory.buffers(vector, count as usize)?, flags, name_at, form })
     }
 
     pub(super) fn has(&self, flag: i32) -> bool {
