@@ -15,6 +15,14 @@ const OWN: &NemesisInfo = &NemesisInfo {
     template: FaultTemplate::Kill(Some(TargetChoice::One)),
 };
 
+impl NemesisInfo {
+    /// Nemesis of a drawn fault by its name, including the one that stands for own faults.
+    #[doc(hidden)]
+    pub fn of_drawn_fault(name: &str) -> Option<&'static NemesisInfo> {
+        crate::NEMESES.iter().chain([OWN]).find(|nemesis| nemesis.name == name)
+    }
+}
+
 /// A list of nemeses, such as `partition,kill:leader:shard-a,compact`.
 #[derive(Clone, Debug, Default)]
 pub struct AimedSpec {

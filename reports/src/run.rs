@@ -8,3 +8,4 @@ pub(crate) mod rows;
 pub(crate) mod status;
 pub(crate) mod summary;
 pub(crate) mod terminal;
+mod world;

@@ -11,6 +11,8 @@ use tribunal_cluster::this_program;
 use tribunal_docker::{DISK_KEEPER_COMMAND, run_disk_keeper};
 use tribunal_namespace::{HUB_COMMAND, INIT_COMMAND};
 use tribunal_remote::kubernetes::{LOADER_FLAG, POD_COMMAND, run_in_pod};
+use tribunal_runner::unstable::{CONTROLLER_COMMAND, run_controller};
+use tribunal_world::{INSIDE_COMMAND, WORLD_COMMAND};
 
 use crate::exit::{Exit, Failure};
 use crate::output;
@@ -29,6 +31,9 @@ pub(crate) fn dispatch() -> Option<ExitCode> {
         LOADER_FLAG => Err(this_program().args(args.skip(2)).exec()),
         HUB_COMMAND => tribunal_namespace::run_hub(),
         INIT_COMMAND => tribunal_namespace::run_init(),
+        WORLD_COMMAND => tribunal_world::run_world(),
+        INSIDE_COMMAND => return Some(tribunal_world::run_inside(args.collect()).into()),
+        CONTROLLER_COMMAND => control_world(),
         _ => return None,
     };
     Some(ended.map_or_else(|error| misused(&error.to_string()), |()| ExitCode::SUCCESS))
@@ -44,6 +49,16 @@ fn launch(args: &[OsString]) -> ExitCode {
         }
         _ => misused("launch needs FOLDER -- PROGRAM"),
     }
+}
+
+fn control_world() -> std::io::Result<()> {
+    // A panic would end only its task, and the run would go on without it.
+    let report = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        report(panic);
+        std::process::exit(Exit::Bug.code().into());
+    }));
+    run_controller(&mut std::io::stdin(), &mut std::io::stdout(), crate::interrupts::listen)
 }
 
 fn keep_disk(command: &[OsString]) -> ! {

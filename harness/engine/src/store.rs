@@ -118,6 +118,12 @@ impl RunFolder {
         Ok(RunFolder { path })
     }
 
+    /// Folder at this path, which need not belong to a store.
+    #[doc(hidden)]
+    pub const fn at(path: PathBuf) -> RunFolder {
+        RunFolder { path }
+    }
+
     /// Finds a run by path, id, unique prefix of its id, or `latest`.
     ///
     /// # Errors

@@ -4,6 +4,7 @@ pub(crate) mod kubernetes;
 mod live;
 mod remote;
 mod ssh;
+pub(crate) mod world;
 
 pub use live::LiveParts;
 
@@ -19,7 +20,7 @@ use tribunal_sim::{Conditions, SIM_OPTIONS, Transport};
 use tribunal_systems::Foreign;
 
 use crate::failure::{Failure, usage};
-pub(crate) use crate::settings::{KUBERNETES, SSH};
+pub(crate) use crate::settings::{KUBERNETES, SSH, VIRTUAL};
 use crate::suggest;
 use crate::system::SystemUnderTest;
 
@@ -60,10 +61,12 @@ pub(crate) enum Driver {
     Hosts,
     Pods,
     Simulator,
+    World,
     Own(Arc<MakeCluster>),
 }
 
 /// Things that a kind of cluster can do. Batches, hunts, replays and regression tests go by these.
+/// For them a virtual world is live: its runs have folders, and their repetition needs a check.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Abilities {
     /// Whether a plan always gives the same run.
@@ -141,6 +144,15 @@ pub const CLUSTERS: &[ClusterKind] = &[
         starts_processes: false,
         driver: Driver::Simulator,
     },
+    ClusterKind {
+        name: VIRTUAL,
+        about: "unmodified programs in virtual time, which a seed repeats; needs no root",
+        options: &[],
+        check: |_options| Ok(()),
+        medium: |_plan, _system| Medium::Packets,
+        starts_processes: true,
+        driver: Driver::World,
+    },
 ];
 
 /// Names of all kinds of clusters.
@@ -204,6 +216,11 @@ impl ClusterKind {
         matches!(self.driver, Driver::Hosts)
     }
 
+    /// Whether the nodes are in a virtual world.
+    pub(crate) const fn is_virtual(&self) -> bool {
+        matches!(self.driver, Driver::World)
+    }
+
     /// Whether the nodes are in pods.
     pub(crate) const fn has_pods(&self) -> bool {
         matches!(self.driver, Driver::Pods)
@@ -225,7 +242,10 @@ impl ClusterKind {
             let reason = format!(
                 "system '{system_name}' cannot be simulated: its programs run in real time only"
             );
-            return Some((reason, "use --cluster process or --cluster docker"));
+            return Some((
+                reason,
+                "use --cluster process or --cluster docker, or try --cluster virtual",
+            ));
         }
         let folder = system.programs().and_then(Foreign::folder);
         let needs_containers = folder.is_some_and(|it| it.needs_containers());
@@ -257,6 +277,9 @@ impl ClusterKind {
                 "the nodes of system '{system_name}' use standard input and output, not a network"
             );
             return Some((reason, "use --cluster process"));
+        }
+        if self.is_virtual() {
+            return world::refuses(system);
         }
         let programs = system.programs().filter(|_| matches!(self.driver, Driver::Namespaces))?;
         let reason = match (programs.existing(), programs.messages()) {

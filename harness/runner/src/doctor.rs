@@ -5,6 +5,7 @@
 
 mod failed_effects;
 mod symptoms;
+mod world;
 
 use std::path::PathBuf;
 
@@ -127,6 +128,9 @@ pub fn diagnose(context: &Context, settings: &Settings) -> Result<Diagnosis, Fai
         }
         checks.push(Row { name: "harness", result: Judged::Wrong, found, remedy: "" });
     }
+    if prepared.cluster.is_virtual() {
+        checks.extend(world::rows(&done.trial));
+    }
     let (workload, functions) = (prepared.plan.workload, symptoms.functions());
     Ok(Diagnosis { workload, functions, checks, report: done.report })
 }
@@ -152,5 +156,6 @@ fn prepare(context: &Context, given: &Settings) -> Result<(PreparedTest, Setting
     };
     let mut prepared = crate::plan::prepare(&settings, context)?;
     prepared.timetable = Some(timetable);
+    prepared.verify = prepared.cluster.is_virtual();
     Ok((prepared, settings))
 }

@@ -33,6 +33,7 @@ pub(crate) use files::{read_plan_text, with_absolute_paths};
 pub use needed_system::NeededSystem;
 pub(crate) use numbers::whole_number;
 pub use prepared_test::PreparedTest;
+pub(crate) use prepared_test::seed_of_run;
 pub(crate) use recovery::progress_bound;
 pub(crate) use run_options::run_options;
 pub(crate) use schedule::{aimed_spec, fix_faults};
@@ -144,16 +145,16 @@ pub(crate) fn prepare_from(
     require_nodes(&plan)?;
     GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options)
         .map_err(|error| usage(error.to_string(), "see `tribunal list workloads`"))?;
-    let stop_on_violation = settings.stop_on_violation;
-    let verify = settings.verify;
-    if verify && !abilities(&plan.cluster).repeats_exactly {
+    let Settings { stop_on_violation, verify, .. } = *settings;
+    if verify && !abilities(&plan.cluster).repeats_exactly && !cluster.is_virtual() {
         return Err(usage(
             format!("--verify compares simulations, but cluster '{}' is real", plan.cluster),
-            "use --cluster sim, or leave --verify out",
+            "use --cluster sim or --cluster virtual, or leave --verify out",
         ));
     }
     let thresholds = Threshold::parse_all(&settings.threshold)?;
-    let (leaders, shares_gates) = (Vec::new(), false);
+    let knows_stale_reads =
+        context.known.of_system(&plan.system).any(|it| it.anomaly == "stale read");
     let mut prepared = PreparedTest {
         plan,
         settings: Vec::new(),
@@ -168,11 +169,12 @@ pub(crate) fn prepare_from(
         compresses: settings.compress,
         timetable: None,
         verify,
-        leaders,
+        leaders: Vec::new(),
         thresholds,
-        shares_gates,
+        shares_gates: false,
         is_blind: false,
         is_checked_briefly: false,
+        knows_stale_reads,
         fitting: Fitting::default(),
     };
     prepared.check_pods()?;
@@ -214,6 +216,11 @@ fn cluster(
     let cluster = own.map_or_else(|| ClusterKind::named(&name), Ok)?;
     if let Some((reason, help)) = cluster.refuses(system) {
         return Err(usage(reason, help));
+    }
+    if cluster.is_virtual() && !sources.context.own.is_empty() {
+        let message = "a system or workload written in Rust cannot run in a virtual world, which \
+                       has only the program tribunal";
+        return Err(usage(message, "use --cluster namespace, or describe the system in a folder"));
     }
     Ok(cluster)
 }

@@ -6,7 +6,7 @@ mod runs;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use tribunal_history::{RunLine, Seed, Status};
+use tribunal_history::{RunLine, Status};
 use tribunal_reports::hunt::Streak;
 use tribunal_reports::known::{ListedFinding, status_apart};
 
@@ -47,11 +47,6 @@ impl Retested {
             .is_some_and(|(_, line)| line.has_violation() && status_apart(line).is_none());
         FullStatus { has_violation, ..FullStatus::of(self.status) }
     }
-}
-
-/// Seed of a simulated repetition, counted from 0.
-pub(crate) const fn seed_of_run(first: Seed, number: u64) -> Seed {
-    Seed(first.0.wrapping_add(number))
 }
 
 /// Performs the regression test that `--plan` names; `None` if it names none.

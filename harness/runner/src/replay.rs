@@ -1,17 +1,17 @@
-//! Repeats a recorded run. A simulation is reproduced byte for byte. On a live
+//! Repeats a recorded run. A simulated or virtual one is reproduced byte for byte. On a live
 //! cluster the schedule is repeated several times, and the failures are counted.
 
-mod compare;
 mod live;
 mod live_plan;
 mod rate;
 mod reproduce;
 mod tally;
+mod world;
 
 use serde_json::Value;
 use tribunal_history::{RunState, Status};
 
-use crate::clusters::abilities;
+use crate::clusters::{VIRTUAL, abilities};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::settings::SiteSettings;
@@ -95,6 +95,12 @@ pub fn replay(
     let cluster = settings.cluster.clone().unwrap_or_else(|| trial.plan.cluster.clone());
     let id = folder.id();
     let stored = StoredRun { folder, trial };
+    if cluster == VIRTUAL
+        && stored.trial.plan.cluster == VIRTUAL
+        && settings.keeps_targets.is_none()
+    {
+        return world::reproduce(context, settings, &stored);
+    }
     if !abilities(&cluster).repeats_exactly {
         return live::play(context, settings, &stored, &cluster, settings.times()?);
     }

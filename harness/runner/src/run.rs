@@ -18,6 +18,7 @@ pub(crate) mod sim_summary;
 mod told_roles;
 mod trial;
 mod watchdog;
+pub(crate) mod world;
 
 pub(crate) use attempt::attempt_once;
 pub use post_run::report_page;

@@ -27,6 +27,9 @@ use tribunal_history::Nanos;
 use crate::input::Pipes;
 use crate::released::schedule_file::WrittenSchedule;
 
+/// Name of the cluster whose unmodified programs run in virtual time.
+pub(crate) const VIRTUAL: &str = "virtual";
+
 /// Settings as they were given. Their ranges are checked when the test is prepared.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {

@@ -2,6 +2,7 @@
 
 pub(crate) mod batch_folder;
 pub(crate) mod bundle;
+pub(crate) mod compare;
 pub(crate) mod index;
 pub(crate) mod log_profiles;
 pub(crate) mod node_data;

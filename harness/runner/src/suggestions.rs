@@ -34,9 +34,15 @@ pub fn next_step(trial: &Trial, name: &str, context: &Context) -> String {
             command("run --plan", "")
         }
         (Verdict::Invalid, _) if repeats_exactly(trial) => command(examine, ""),
+        (Verdict::Invalid, RunState::Finished) if trial.plan.cluster == clusters::VIRTUAL => {
+            command("replay", &system)
+        }
         (Verdict::Invalid, _) => {
             let shown = trial.findings.iter().any(|it| it.witness.is_some());
             if shown { command("check", programs) } else { command("report", " --open") }
+        }
+        (_, RunState::HarnessError) if trial.plan.cluster == clusters::VIRTUAL => {
+            format!("{} help virtual", context.command)
         }
         // With the user's own programs, the cause is more often in them than in the machine.
         (_, RunState::HarnessError) if !system_flag(&trial.settings).is_empty() => {

@@ -22,6 +22,7 @@ pub use crate::replay::{ReplaySettings, replay};
 pub use crate::run::known::{Addition, add_known};
 pub use crate::run::logs::log_report;
 pub use crate::run::sim::trace;
+pub use crate::run::world::{CONTROLLER_COMMAND, run_controller};
 pub use crate::run::{
     FinishedRun, prepare_run, report_page, run, told_record, workload_and_nemesis,
 };

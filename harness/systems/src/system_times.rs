@@ -1,9 +1,10 @@
 //! Times in which a system reacts to faults.
 
+use serde::{Deserialize, Serialize};
 use tribunal_history::Nanos;
 
 /// Times that a system states. A live run measures those that it does not state.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct SystemTimes {
     /// Time until a node notices that another is gone.
@@ -15,7 +16,7 @@ pub struct SystemTimes {
 }
 
 /// Statement of a system about serving while a minority of its nodes is lost.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Failover {
     /// Nothing.

@@ -99,6 +99,7 @@ struct Page<'a> {
     commands: Vec<Fact>,
     seed: String,
     deterministic: bool,
+    is_virtual: bool,
     environment: Vec<Fact>,
     settings: Vec<Fact>,
     claim: Vec<String>,
@@ -213,6 +214,7 @@ pub fn render_run_html(
         commands: pairs(&trial.commands, COMMANDS_MAX, "commands", &mut cuts),
         seed: trial.plan.seed.to_string(),
         deterministic: trial.plan.cluster == "sim",
+        is_virtual: super::world::is_virtual(trial),
         environment: pairs(
             &trial.environment.facts,
             ROWS_MAX,

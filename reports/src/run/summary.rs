@@ -139,6 +139,7 @@ impl Summary {
         }
         summary.add_missed_thresholds(trial);
         summary.add_conditions(trial);
+        summary.paragraph.extend(super::world::sentences(trial));
         summary
     }
 

@@ -6,10 +6,7 @@ use super::Finding;
 
 /// Findings about these features, and sentences that sum them up.
 pub(super) fn findings() -> (Vec<Finding>, String) {
-    let probed = tribunal_namespace::probe(THIS_PROGRAM.as_ref()).map_err(|error| match error {
-        ClusterError::Environment { what, remedy } => (what, remedy),
-        other => (other.to_string(), "see `tribunal help namespaces`".into()),
-    });
+    let probed = tribunal_namespace::probe(THIS_PROGRAM.as_ref()).map_err(cause_and_remedy);
     let namespaces = finding(
         "namespaces",
         "no --cluster namespace, so power cuts and disk faults of unmodified programs need Docker",
@@ -25,19 +22,37 @@ pub(super) fn findings() -> (Vec<Finding>, String) {
         "power cuts and disk faults of unmodified programs need Docker",
         tribunal_disk::probe_device().err().map(|it| (it.what, it.remedy)),
     );
-    let can = if namespaces.ok { "can" } else { "cannot" };
+    let worlds = finding(
+        "virtual worlds",
+        "no --cluster virtual, so runs of unmodified programs do not repeat exactly",
+        tribunal_world::probe(THIS_PROGRAM.as_ref()).err().map(cause_and_remedy),
+    );
+    let [can, worlds_can] = [&namespaces, &worlds].map(|it| if it.ok { "can" } else { "cannot" });
     let faults = match (tracer.ok, namespaces.ok && fuse.ok) {
         (true, true) => "clock faults, and in namespaces power cuts and disk faults",
         (true, false) => "clock faults, but no power cuts or disk faults",
         (false, _) => "no clock faults, power cuts or disk faults",
     };
-    let summary = format!("the namespace cluster {can} run here\nunmodified programs get {faults}");
+    let summary = format!(
+        "the namespace cluster {can} run here\nunmodified programs get {faults}\n\
+         the virtual cluster {worlds_can} run here"
+    );
     let links = probed.ok().map(|it| {
         let lack = it.no_cuts.or(it.no_packets).or(it.no_breaks);
         let lack = lack.map(|what| (what, "see `tribunal help namespaces`".into()));
         finding("links in namespaces", "--cluster namespace skips these faults of links", lack)
     });
-    ([namespaces].into_iter().chain(links).chain([tracer, fuse]).collect::<Vec<_>>(), summary)
+    (
+        [namespaces].into_iter().chain(links).chain([tracer, fuse, worlds]).collect::<Vec<_>>(),
+        summary,
+    )
+}
+
+fn cause_and_remedy(error: ClusterError) -> (String, String) {
+    match error {
+        ClusterError::Environment { what, remedy } => (what, remedy),
+        other => (other.to_string(), "see `tribunal help namespaces`".into()),
+    }
 }
 
 /// `lack` is the cause and the remedy, if the feature is missing.

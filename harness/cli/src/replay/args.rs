@@ -17,6 +17,9 @@ use crate::project::ProjectArgs;
 Exit codes: 0 equal; 2 different, and another version made the run; 65 the folder was changed;
 70 different although the same version made the run, which is a bug in tribunal.
 
+A virtual run is repeated once, or --times times, and compared: system calls, history and logs.
+Exit codes: 0 equal; 2 different, and a program has changed; 3 different for another reason.
+
 With --cluster process or docker, and for live runs, the schedule is repeated several times with
 the same operations. Exit codes: 0 a run failed in the same way (or no run failed, if the original
 passed); 1 runs failed only in other ways; 2 no run failed. The rate has a 95 % interval."

@@ -21,6 +21,9 @@ pub struct Disturbances {
     pub(super) clock_gap: Option<Nanos>,
     /// Time from which a call may have failed, or data may have been lost, by Tribunal's fault.
     pub(super) data_gap: Option<Nanos>,
+    /// Whether a virtual world may have answered a call unlike Linux, which can stop a program.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_inexact_calls: bool,
 }
 
 impl Disturbances {

@@ -1,5 +1,6 @@
 //! Decides what one violation means for its run.
 
+use tribunal_checkers::{Checker, NoCrash};
 use tribunal_history::{
     Claim, FaultFamily, Finding, Nanos, Phase, Promise, Record, RunState, Trial,
 };
@@ -7,6 +8,7 @@ use tribunal_history::{
 use super::allowance::{allowed_by, as_of};
 use super::behind::SetAside;
 use super::disturbances::Disturbances;
+use super::evidence::RECOVERY;
 use super::lasting::NOTHING_INVENTED;
 
 /// Facts about a run that its record lacks, and on which the meaning of a violation depends.
@@ -51,7 +53,7 @@ pub(super) enum Standing {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Doubt {
     UncoveredFault,
-    /// A call that clocks or disks could not follow.
+    /// A call that clocks, disks or a virtual world could not follow.
     Gap,
     /// A stall of the machine, and neither of the others.
     Stall,
@@ -108,12 +110,16 @@ impl Excuses<'_> {
         if claim.rung(&faults).is_none() {
             return Standing::Doubted(Doubt::UncoveredFault);
         }
-        let Disturbances { stalls, clock_gap, data_gap } = &self.circumstances.disturbances;
+        let Disturbances { stalls, clock_gap, data_gap, has_inexact_calls } =
+            &self.circumstances.disturbances;
         let came_first =
             |since: Option<Nanos>| since.is_some_and(|it| until.is_none_or(|end| it <= end));
         // Wrong clocks and stalls change when things happen. They create no data.
         let depends_on_time = violation.checker != NOTHING_INVENTED;
-        if came_first(*data_gap) || came_first(*clock_gap) && depends_on_time {
+        if came_first(*data_gap)
+            || came_first(*clock_gap) && depends_on_time
+            || *has_inexact_calls && is_lack_of_progress(promise, violation)
+        {
             return Standing::Doubted(Doubt::Gap);
         }
         // Nobody knows whether the nodes stalled too, so what a pause allows is not expected.
@@ -130,4 +136,13 @@ impl Excuses<'_> {
             false => Standing::Proven,
         }
     }
+}
+
+/// Whether a program that hangs or gives up is enough to cause this violation.
+fn is_lack_of_progress(promise: Option<Promise>, violation: &Finding) -> bool {
+    use Promise::{AtLeastOnce, Convergent, EndsWithin, ListedWithin, NonBlocking, NothingLost};
+    // Where reads may be stale, a change that is still on its way looks like a lost one.
+    let is_eventual = matches!(promise, Some(AtLeastOnce | Convergent | NothingLost));
+    let has_deadline = matches!(promise, Some(EndsWithin(_) | ListedWithin(_) | NonBlocking));
+    is_eventual || has_deadline || [RECOVERY, NoCrash.name()].contains(&violation.checker.as_str())
 }

@@ -1,5 +1,9 @@
 //! Monitors that check the history during a run and report violations before its end.
 
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use serde::{Deserialize, Deserializer, Serialize};
 use tribunal_checkers::{Alarm, Monitor, Watching};
 use tribunal_cluster::Entry;
 use tribunal_history::{Check, History, Nanos};
@@ -19,10 +23,12 @@ pub struct OnlineMonitors {
 }
 
 /// Violation that a monitor reported during a run.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OnlineViolation {
     /// Name of the monitor's checker.
-    pub checker: &'static str,
+    // With the plain name of the type, serde would borrow from its input.
+    #[serde(deserialize_with = "checker_name")]
+    pub checker: &'static std::primitive::str,
     /// Time since the start of the run.
     pub time: Nanos,
     /// Position of the event that completed the violation.
@@ -32,7 +38,7 @@ pub struct OnlineViolation {
 }
 
 /// Extent to which monitors have followed a run so far.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Watched {
     /// Number of keys that are checked only after the run.
     pub keys_given_up: usize,
@@ -148,4 +154,14 @@ fn describe(alarm: &Alarm, history: &History) -> String {
         return alarm.why.clone();
     }
     format!("key {}: {}", history.values().show(alarm.key), alarm.why)
+}
+
+/// Reads the name of a checker. Each of the few names is allocated once, and never freed.
+fn checker_name<'de, D: Deserializer<'de>>(input: D) -> Result<&'static str, D::Error> {
+    static NAMES: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    let name = String::deserialize(input)?;
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    let name = names.get(name.as_str()).copied().unwrap_or_else(|| name.leak());
+    names.insert(name);
+    Ok(name)
 }

@@ -1,11 +1,12 @@
 //! Progress that a live run reports while it lasts.
 
+use serde::{Deserialize, Serialize};
 use tribunal_history::{Nanos, NodeId, Phase};
 
 use super::{OnlineViolation, Watched};
 
 /// Progress of a run.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Progress {
     /// Current phase.
     pub phase: Option<Phase>,

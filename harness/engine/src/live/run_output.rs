@@ -1,14 +1,16 @@
 //! Result of a live run.
 
+use serde::{Deserialize, Serialize};
 use tribunal_history::{Check, Finding, LogExcerpt, Nanos, Record};
 
 use super::OnlineViolation;
 use crate::run::RunSummary;
 
 /// Result of a live run.
-#[derive(Debug)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub struct RunOutput {
-    /// Record of the run.
+    /// Record of the run. It is not serialized, because the run's folder has it.
+    #[serde(skip)]
     pub record: Record,
     /// Summary of the run: counts, gates and phases.
     pub summary: RunSummary,

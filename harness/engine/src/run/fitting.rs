@@ -2,6 +2,8 @@
 
 use std::sync::{Arc, OnceLock};
 
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tribunal_history::{Nanos, Phase, PhaseSpan, Plan, Record, TestFile};
 use tribunal_nemesis::NemesisInfo;
 use tribunal_systems::{Failover, SystemTimes};
@@ -15,12 +17,13 @@ pub(super) const FAILOVER_MAX: Nanos = Nanos::from_secs(60);
 
 /// Ways in which a live run fits its faults and its length to the system. With the default, it
 /// follows its plan.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Fitting {
     /// Times that the system states.
     pub times: SystemTimes,
     /// Nemesis of each planned fault. Empty if the faults must stay as they are.
+    #[serde(serialize_with = "write_names", deserialize_with = "read_names")]
     pub nemeses: Vec<&'static NemesisInfo>,
     /// Whether the nodes are Tribunal's own. The planned lengths suit them, so none is drawn again.
     pub is_own_system: bool,
@@ -46,6 +49,7 @@ pub struct Fitting {
     pub not_data: Vec<String>,
     /// Place where the run leaves its observations when it ends; `None` if it keeps none.
     #[doc(hidden)]
+    #[serde(skip)]
     pub timeline: Option<Arc<OnceLock<Timeline>>>,
 }
 
@@ -66,6 +70,18 @@ impl Fitting {
             plan.time_limit = plan.time_limit.max(Nanos::from_millis(lasted));
         }
     }
+}
+
+fn write_names<S: Serializer>(nemeses: &[&NemesisInfo], output: S) -> Result<S::Ok, S::Error> {
+    output.collect_seq(nemeses.iter().map(|nemesis| nemesis.name))
+}
+
+fn read_names<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<&'static NemesisInfo>, D::Error> {
+    let named = |name: &String| {
+        NemesisInfo::of_drawn_fault(name)
+            .ok_or_else(|| D::Error::custom(format!("there is no nemesis '{name}'")))
+    };
+    Vec::<String>::deserialize(input)?.iter().map(named).collect()
 }
 
 /// State that only a live run has.

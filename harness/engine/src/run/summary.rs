@@ -7,6 +7,7 @@ mod live_gates;
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
 use tribunal_cluster::launching::Loss;
 use tribunal_history::{
     Check, ExitRecord, FaultProfile, Function, GateKind, History, Nanos, NodeId, Outcome, PhaseSpan,
@@ -20,7 +21,7 @@ use gate::{Gate, Remedy};
 pub(super) const NOTES_MAX: u64 = 200_000;
 
 /// Numbers of operations, late replies and notes in a run.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
     /// Operations that ended `ok`.
     pub ok: u64,
@@ -96,7 +97,7 @@ impl GateTracker {
 }
 
 /// Summary of a run in addition to its record.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct RunSummary {
     /// Phases in order.
     pub phases: Vec<PhaseSpan>,

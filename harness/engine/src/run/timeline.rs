@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use tribunal_history::{Action, Digest, LogPosition, Nanos, NodeId, Observation};
 
 /// Largest number of kinds in a timeline. Observations of further kinds are left out.
@@ -17,8 +18,10 @@ const MOMENTS_MAX: usize = 500_000;
 /// Largest number of moments of one kind, so that frequent ones leave room for the others.
 const OF_KIND_MAX: u32 = 50_000;
 
+type CrashStates = OnceLock<Vec<BTreeSet<String>>>;
+
 /// Observations of a run.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Timeline {
     /// Kinds of observations, in order of their first moments.
     pub kinds: Vec<MomentKind>,
@@ -27,12 +30,13 @@ pub struct Timeline {
     /// For each node, the kinds of state that power cuts left on its disk. The live driver adds
     /// them after the run.
     #[doc(hidden)]
-    pub crash_states: OnceLock<Vec<BTreeSet<String>>>,
+    #[serde(serialize_with = "write_states", deserialize_with = "read_states")]
+    pub crash_states: CrashStates,
     positions: BTreeMap<u64, usize>,
 }
 
 /// Observations with the same action and shape.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct MomentKind {
     /// The action.
@@ -46,7 +50,7 @@ pub struct MomentKind {
 }
 
 /// An [`Observation`] with its time.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Moment {
     /// Time since the run began.
@@ -95,6 +99,14 @@ impl Timeline {
             self.moments.push(Moment { time, kind, node, peer, term, log });
         }
     }
+}
+
+fn write_states<S: Serializer>(states: &CrashStates, output: S) -> Result<S::Ok, S::Error> {
+    states.get().serialize(output)
+}
+
+fn read_states<'de, D: Deserializer<'de>>(input: D) -> Result<CrashStates, D::Error> {
+    Ok(Option::<Vec<_>>::deserialize(input)?.map(OnceLock::from).unwrap_or_default())
 }
 
 /// First words of a shape, never with its last.

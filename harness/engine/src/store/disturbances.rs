@@ -14,6 +14,17 @@ impl RunFolder {
         }
     }
 
+    /// Adds that a virtual world may have answered a call unlike Linux.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    #[doc(hidden)]
+    pub fn note_inexact_calls(&self) -> Result<(), StoreError> {
+        let mut disturbances = self.disturbances().unwrap_or_default();
+        disturbances.has_inexact_calls = true;
+        self.write_disturbances(&disturbances)
+    }
+
     /// Disturbances of the run; `None` if it has no readable file of them.
     #[doc(hidden)]
     pub fn disturbances(&self) -> Option<Disturbances> {

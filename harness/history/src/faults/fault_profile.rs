@@ -28,7 +28,7 @@ impl FaultLimit {
 }
 
 /// Faults of a run, reduced to the facts on which a [`Claim`](crate::Claim) depends.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultProfile {
     /// Families of the faults, in the order of reports.
     pub families: Vec<FaultFamily>,

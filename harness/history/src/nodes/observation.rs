@@ -58,7 +58,7 @@ impl Action {
 }
 
 /// Position of a node's replicated log.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct LogPosition {
     /// Index of the last entry.

@@ -15,7 +15,7 @@ const SHRINK_SETTINGS: [&str; 5] = ["shrunk by", "shrunk from", "shrunk faults",
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 19] = [
+    const FIXED: [GateKind; 21] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -35,6 +35,8 @@ impl GateKind {
         GateKind::Exercised,
         GateKind::DataReached,
         GateKind::DataMet,
+        GateKind::RepeatsExactly,
+        GateKind::WorldGaps,
     ];
 
     /// Kind of a stored gate with this name.
@@ -75,6 +77,8 @@ impl GateKind {
             GateKind::Exercised => [Check::EXERCISED, ""],
             GateKind::DataMet => ["a fault met a node with data", ""],
             GateKind::DataReached => ["faults reach the data", ""],
+            GateKind::RepeatsExactly => ["repeats exactly", ""],
+            GateKind::WorldGaps => ["gaps of the virtual world", ""],
             GateKind::Threshold(limit) => [THRESHOLD, limit],
             GateKind::Other(name) => [name, ""],
         }

@@ -53,6 +53,10 @@ pub enum GateKind {
     DataReached,
     /// Drawn power cuts and disk faults met a group that has data.
     DataMet,
+    /// A second run in a virtual world had the same calls, history and logs.
+    RepeatsExactly,
+    /// Things that a virtual world refused, or did not control.
+    WorldGaps,
 }
 
 impl GateKind {

@@ -65,6 +65,7 @@ impl ClusterKind {
             Driver::Hosts => super::ssh::hosts(parts),
             Driver::Pods => super::kubernetes::pods(parts),
             Driver::Own(make) => make(parts),
+            Driver::World => unreachable!("invariant: the controller in a world makes its cluster"),
             Driver::Simulator => unreachable!("invariant: simulations have a driver of their own"),
         }
     }

@@ -81,6 +81,10 @@ fn obstacle(test: &PreparedTest) -> Option<Obstacle> {
             Some(Obstacle::Shared)
         }
         Driver::Simulator => Some(Obstacle::Simulated),
+        // A world has its own ports and temporary files, and reaches no service.
+        Driver::World => {
+            (system.folder()?.allows_parallel_runs() == Some(false)).then_some(Obstacle::Undeclared)
+        }
         Driver::Processes | Driver::Namespaces | Driver::Containers => {
             (system.folder()?.allows_parallel_runs() != Some(true)).then_some(Obstacle::Undeclared)
         }
@@ -103,6 +107,10 @@ impl Width {
             Driver::Containers => DOCKER_MAX,
             _ => LIVE_MAX,
         };
+        // A world never waits, and a busy machine does not change it.
+        if test.cluster.is_virtual() {
+            return Ok(Width { most: jobs.min(limit), adapts: false });
+        }
         // A caller's own parts and programs for Maelstrom have no place to say what they share.
         let is_declared = test.context.own.is_empty()
             && (test.system.folder().is_some() || test.system.programs().is_none());

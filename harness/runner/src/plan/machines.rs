@@ -60,7 +60,7 @@ impl PreparedTest {
             Driver::Own(_) => "only built-in clusters give clocks and disks to programs",
             _ if !is_of_disk => return None,
             _ if programs.messages().is_some() => "programs for Maelstrom get no disk of their own",
-            Driver::Namespaces => return None,
+            Driver::Namespaces | Driver::World => return None,
             _ if self.plan.cluster == SSH => return None,
             _ if self.plan.cluster == KUBERNETES => match self.disk_option("disk-faults") {
                 Some("on") => return None,
@@ -155,6 +155,9 @@ impl PreparedTest {
         let refusal = |what, remedy| ClusterError::Environment { what, remedy };
         if machines.has_disk() {
             tribunal_disk::probe_device().map_err(|it| refusal(it.what, it.remedy))?;
+        }
+        if self.cluster.is_virtual() {
+            return Ok(());
         }
         tribunal_tracer::probe(program_command(program)).map_err(|it| refusal(it.what, it.remedy))
     }

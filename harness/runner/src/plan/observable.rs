@@ -29,9 +29,9 @@ impl PreparedTest {
             (Prints | Sends, _) if runs_already() && self.sites.selector.is_none() => {
                 "Tribunal does not start these nodes"
             }
-            (Sends, Driver::Processes) => return None,
-            (Sends, _) => "only the clusters process and sim show that",
-            (Syncs | Renames, Driver::Namespaces | Driver::Containers)
+            (Sends, Driver::Processes | Driver::World) => return None,
+            (Sends, _) => "only the clusters process, virtual and sim show that",
+            (Syncs | Renames, Driver::Namespaces | Driver::Containers | Driver::World)
                 if programs.is_some_and(has_disk) =>
             {
                 return None;

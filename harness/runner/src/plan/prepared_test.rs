@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tribunal_checkers::Monitor;
 use tribunal_engine::Obligations;
 use tribunal_history::{
-    Claim, FaultProfile, FaultSpec, Function, History, Nanos, NodeId, Plan, RunPlan, Setting,
+    Claim, FaultProfile, FaultSpec, Function, History, Nanos, NodeId, Plan, RunPlan, Seed, Setting,
     Status, TestFile, UserMix,
 };
 use tribunal_nodes::Config;
@@ -65,6 +65,8 @@ pub struct PreparedTest {
     pub(crate) is_blind: bool,
     /// Whether the checkers give up early, because thousands of other runs could use the time.
     pub(crate) is_checked_briefly: bool,
+    /// Whether a stale read is a known finding of the system.
+    pub(crate) knows_stale_reads: bool,
 }
 
 impl PreparedTest {
@@ -88,6 +90,14 @@ impl PreparedTest {
         (self.plan, self.fitting.test) = plan.to_released();
     }
 
+    /// Takes the seed of the repetition with this number, counted from 0. The faults stay.
+    pub(crate) fn vary_seed(&mut self, number: u64) {
+        self.plan.seed = seed_of_run(self.plan.seed, number);
+        for setting in self.settings.iter_mut().filter(|it| it.name == "seed") {
+            setting.value = self.plan.seed.to_string();
+        }
+    }
+
     /// Configuration of the system's nodes; `None` unless they run a protocol of `tribunal-nodes`.
     pub(crate) fn config(&self) -> Option<Config> {
         self.system.config(&self.plan, self.workload.object)
@@ -109,7 +119,7 @@ impl PreparedTest {
         let obligations = self.obligations(planned).with_test(self.test().clone());
         let mut monitors = obligations.monitors();
         if self.stop_on_violation && self.judges_prefixes {
-            let is_live = !self.cluster.abilities().has_virtual_time;
+            let is_live = !self.cluster.abilities().has_virtual_time && !self.cluster.is_virtual();
             monitors.push(obligations.into_prefix_monitor(self.has_unique_values(), is_live));
         }
         monitors
@@ -160,4 +170,9 @@ impl PreparedTest {
         let error = dry.summary.harness_error.filter(|_| self.own_workload().is_some());
         error.map_or(Ok(dry.record.history), |error| Err(failed(error)))
     }
+}
+
+/// Seed of a repetition in virtual time, counted from 0.
+pub(crate) const fn seed_of_run(first: Seed, number: u64) -> Seed {
+    Seed(first.0.wrapping_add(number))
 }

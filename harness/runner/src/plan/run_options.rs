@@ -17,7 +17,7 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
         Obligations::load(&prepared.claim(), &prepared.judges().workload(&prepared.workload));
     // A lost write looks like a stale read unless the load lets the final reads prove it.
     load.proves_losses |= matches!(prepared.workload.object, Object::Register | Object::Map)
-        && prepared.context.known.of_system(&plan.system).any(|it| it.anomaly == "stale read");
+        && prepared.knows_stale_reads;
     options.has_one_key = load.has_one_key;
     // The generators for Maelstrom programs have their own way to wait.
     let has_servers = prepared.system.programs().is_some_and(|it| it.messages().is_none());

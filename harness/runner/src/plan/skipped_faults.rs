@@ -9,6 +9,7 @@ use tribunal_history::{Fault, FaultId};
 use tribunal_namespace::NamespaceHost;
 use tribunal_remote::RemoteHost;
 use tribunal_systems::Foreign;
+use tribunal_world::VirtualHost;
 
 use crate::clusters::Driver;
 use crate::plan::PreparedTest;
@@ -29,6 +30,7 @@ impl PreparedTest {
             let on_host = match (&self.cluster.driver, &existing) {
                 (Driver::Simulator | Driver::Own(_), _) => return Ok(()),
                 (Driver::Namespaces, _) => NamespaceHost::can_install(fault),
+                (Driver::World, _) => VirtualHost::can_install(fault, has_messages),
                 (Driver::Containers, _) => DockerHost::can_install(fault),
                 (Driver::Hosts, Some(nodes)) if fault.links.is_empty() => {
                     ExistingHost::can_install(fault, nodes)

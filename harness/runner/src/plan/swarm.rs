@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use tribunal_history::{Claim, FaultFamily, Nanos, Random, Seed};
 use tribunal_nemesis::{NEMESES, NemesisInfo, SupportedOn};
 
-use crate::clusters::{NAMESPACE, SIM};
+use crate::clusters::{NAMESPACE, SIM, VIRTUAL};
 use crate::system::SystemUnderTest;
 
 /// Settings and options of one run, in the form of flags.
@@ -44,7 +44,9 @@ impl DrawnSettings {
         let is_possible = |it: &NemesisInfo| match it.family {
             FaultFamily::Partition | FaultFamily::Packet if max <= 1 => false,
             _ if system.programs().is_none() => true,
-            FaultFamily::Power | FaultFamily::Disk if cluster != NAMESPACE => false,
+            FaultFamily::Power | FaultFamily::Disk if ![NAMESPACE, VIRTUAL].contains(&cluster) => {
+                false
+            }
             _ => it.reach() != SupportedOn::Simulated || it.is_also_for_programs(),
         };
         drawn.settings.insert("nemesis", nemesis(&mut of("nemesis"), &claim, &is_possible));

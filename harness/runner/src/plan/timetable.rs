@@ -1,5 +1,6 @@
 //! Faults of an examination, and the times at which its load prepares for them.
 
+use serde::{Deserialize, Serialize};
 use tribunal_history::{
     At, FaultFamily, FaultId, Link, LinkHeal, Nanos, NodeId, PartitionShape, PlannedFault,
     PlannedKind, Schedule, Targets,
@@ -23,7 +24,7 @@ pub(crate) const LATE: Nanos = Nanos::from_secs(1);
 const GAP_MIN: Nanos = Nanos::from_secs(1);
 
 /// Plan of an examination. Its times count from the start of the load.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Timetable {
     /// Time limit that the clients get. The run waits longer, to see whether they keep it.
     pub(crate) client_timeout: Nanos,
@@ -32,7 +33,7 @@ pub(crate) struct Timetable {
 }
 
 /// One fault, with the time before it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Round {
     /// From now on, clients keep back functions that nobody else has.
     pub(crate) choose: Nanos,

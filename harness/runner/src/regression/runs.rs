@@ -5,7 +5,6 @@ use tribunal_history::{
 };
 use tribunal_reports::known::ListedFinding;
 
-use super::seed_of_run;
 use crate::clusters::abilities;
 use crate::environment::wall_clock;
 use crate::evidence::{Evidence, Policy};
@@ -60,7 +59,12 @@ impl Runs {
         loop {
             let running = pool.running().count() as u64;
             if running < missing(self) && !counter.is_interrupted() && pool.has_room() {
-                let Some(next) = self.next_to_store(prepared.clone(), counter) else { continue };
+                let Some(mut next) = self.next_to_store(prepared.clone(), counter) else {
+                    continue;
+                };
+                if next.cluster.is_virtual() {
+                    next.vary_seed(self.made.wrapping_add(running));
+                }
                 let (number, settings) = (self.made.wrapping_add(running + 1), settings.clone());
                 let position = BatchPosition { number, of: self.needed.max(number), failed: 0 };
                 pool.start((), next, move |next| attempt_with(next, Some(position), &settings));
@@ -92,10 +96,7 @@ impl Runs {
         counter: &InterruptCounter,
     ) -> Option<PreparedTest> {
         if prepared.cluster.abilities().repeats_exactly {
-            prepared.plan.seed = seed_of_run(prepared.plan.seed, self.made);
-            for setting in prepared.settings.iter_mut().filter(|it| it.name == "seed") {
-                setting.value = prepared.plan.seed.to_string();
-            }
+            prepared.vary_seed(self.made);
             let simulated = repeat_simulation(&prepared, counter.interrupts());
             if counter.is_interrupted() {
                 return None;

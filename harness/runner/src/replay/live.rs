@@ -173,7 +173,11 @@ impl RunningReplay<'_> {
                 started += 1;
                 let position =
                     BatchPosition { number: started, of: self.times, failed: self.tally.failed() };
-                pool.start((), prepared.clone(), move |it| attempt(it, Some(position)));
+                let mut next = prepared.clone();
+                if next.cluster.is_virtual() {
+                    next.vary_seed(started - 1);
+                }
+                pool.start((), next, move |it| attempt(it, Some(position)));
             }
             if pool.is_idle() {
                 return fatal;

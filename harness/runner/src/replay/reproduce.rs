@@ -11,7 +11,6 @@ use tribunal_history::{
 use tribunal_sim::TRACE_STEP;
 
 use super::Replayed;
-use super::compare::difference;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::prepare_from;
@@ -19,6 +18,7 @@ use crate::run::{Repeated, failure_kinds, repeat_simulation};
 use crate::settings::Settings;
 use crate::store::bundle;
 use crate::store::bundle::BUNDLE_FILE;
+use crate::store::compare::difference;
 use crate::store::stored::StoredRun;
 
 /// Result of comparing a repeated simulation with the recorded run.
@@ -54,11 +54,7 @@ struct Comparison {
 /// If the run has no trace for comparison, or its plan cannot be run.
 pub(super) fn reproduce(context: &Context, stored: &StoredRun) -> Result<Replayed, Failure> {
     let id = stored.folder.id();
-    if stored.trial.state == RunState::Interrupted {
-        let message = format!("run {id} was interrupted, so its end cannot be reproduced");
-        let help = format!("`tribunal run --plan {id}` repeats its plan to the end");
-        return Err(Failure::new(Status::Usage, message, help));
-    }
+    refuse_interrupted(stored)?;
     let bundle = bundle::read(&stored.folder)?;
     let Some(trace) = &bundle.trace else {
         let message = format!("run {id} has no trace, because it was not a simulation with nodes");
@@ -172,12 +168,7 @@ fn lines(comparison: &Comparison, recorded: &StoredTrace, now: &Repeated) -> Vec
     let mut lines = Vec::new();
     let Comparison { run, events, trace, .. } = comparison;
     let events = with_thousands(*events);
-    let how = match (&comparison.failures[..], comparison.verdict) {
-        ([], Verdict::Valid) => "VALID".to_owned(),
-        ([], Verdict::Unknown) => "UNKNOWN".to_owned(),
-        (failures, Verdict::Invalid) => format!("INVALID   {}", failures.join("; ")),
-        (failures, _) => format!("UNKNOWN   {}", failures.join("; ")),
-    };
+    let how = result_text(comparison.verdict, &comparison.failures);
     if comparison.reproduced {
         let operations = with_thousands(now.record.history.calls().len() as u64);
         lines.push(format!("reproduced {run}: the same bytes"));
@@ -208,4 +199,24 @@ fn lines(comparison: &Comparison, recorded: &StoredTrace, now: &Repeated) -> Vec
     lines.push(format!("  this is   {}", comparison.this_is));
     lines.push(format!("  here      {how}"));
     lines
+}
+
+/// Verdict of a repeated run, with its failures.
+pub(super) fn result_text(verdict: Verdict, failures: &[String]) -> String {
+    match (failures, verdict) {
+        ([], Verdict::Valid) => "VALID".to_owned(),
+        ([], Verdict::Unknown) => "UNKNOWN".to_owned(),
+        (failures, Verdict::Invalid) => format!("INVALID   {}", failures.join("; ")),
+        (failures, _) => format!("UNKNOWN   {}", failures.join("; ")),
+    }
+}
+
+pub(super) fn refuse_interrupted(stored: &StoredRun) -> Result<(), Failure> {
+    if stored.trial.state != RunState::Interrupted {
+        return Ok(());
+    }
+    let id = stored.folder.id();
+    let message = format!("run {id} was interrupted, so its end cannot be reproduced");
+    let help = format!("`tribunal run --plan {id}` repeats its plan to the end");
+    Err(Failure::new(Status::Usage, message, help))
 }

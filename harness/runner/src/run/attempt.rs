@@ -8,10 +8,10 @@ use std::time::Instant;
 
 use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
-use tribunal_engine::{
-    Evidence, LiveOptions, Progress, RunFolder, RunOutput, Stall, StoreError, drive_fitted,
+use tribunal_engine::{Evidence, Progress, RunFolder, RunOutput, Stall, StoreError, drive_fitted};
+use tribunal_history::{
+    Finding, Plan, PlanFile, Record, RunState, Status, StoredTrace, TestFile, Trial,
 };
-use tribunal_history::{Plan, PlanFile, RunState, Status, StoredTrace, TestFile, Trial};
 use tribunal_reports::accepted_junit;
 
 use super::recovery::{Patience, no_recovery};
@@ -118,7 +118,7 @@ pub(super) fn write_accepted_junit(
 }
 
 /// Checks that the programs of a system are installed.
-fn require_programs(prepared: &PreparedTest) -> Result<(), Failure> {
+pub(super) fn require_programs(prepared: &PreparedTest) -> Result<(), Failure> {
     let programs = prepared.system.programs();
     let missing = programs.and_then(|programs| programs.missing_program(&prepared.plan));
     let Some(program) = missing else { return Ok(()) };
@@ -126,6 +126,8 @@ fn require_programs(prepared: &PreparedTest) -> Result<(), Failure> {
     let system = prepared.settings.iter().find(|it| it.name == "system");
     let help = if system.is_some_and(|it| Path::new(&it.value).join(&program).is_file()) {
         format!("for the file beside system.toml, write program = \"{{here}}/{program}\"")
+    } else if prepared.cluster.is_virtual() && programs.is_some_and(|it| it.image().is_some()) {
+        "a virtual world uses no image: install the program, or use --cluster docker".to_owned()
     } else {
         "install it, or add its folder to PATH".to_owned()
     };
@@ -134,7 +136,7 @@ fn require_programs(prepared: &PreparedTest) -> Result<(), Failure> {
 
 /// Performs the run, from the start of the cluster to the report.
 fn perform(
-    mut begun: Trial,
+    begun: Trial,
     folder: &RunFolder,
     origin: Instant,
     mut prepared: PreparedTest,
@@ -144,6 +146,9 @@ fn perform(
     if let clusters::Driver::Simulator = prepared.cluster.driver {
         let is_first_failure = position.is_none_or(|it| it.failed == 0);
         return perform_simulated(begun, folder, &prepared, is_first_failure);
+    }
+    if prepared.cluster.is_virtual() {
+        return super::world::perform(begun, folder, prepared, position, patience);
     }
     let runtime = background_runtime()?;
     let (program, observer) = (prepared.context.program.as_deref(), &prepared.context.observer);
@@ -164,31 +169,38 @@ fn perform(
         live(&runtime, folder, token, origin, (&prepared, patience), (progress, interrupts));
     let _ = runtime.block_on(follower);
     let done = match run_output {
-        Ok((mut run_output, stall)) => {
-            prepared.fitting.amend(&mut begun.plan, &run_output.record, &run_output.summary.phases);
-            // The run may have added faults.
-            prepared.fitting.test.faults.clone_from(&run_output.record.test().faults);
-            if begun.plan != prepared.plan {
-                run_output.harness_errors.extend(
-                    write_inputs(folder, &begun, prepared.test()).err().map(|it| it.message),
-                );
-            }
-            let mut unrecovered = no_recovery(&run_output, patience.limit(&prepared.plan));
-            run_output.findings.extend(unrecovered.take_if(|_| patience == Patience::Extended));
-            let done = post_run::conclude(
-                begun,
-                folder,
-                &prepared,
-                run_output,
-                stall,
-                counter.interrupts(),
-            );
+        Ok(output) => {
+            let (trial, record, unrecovered) =
+                judge_live(begun, folder, (&mut prepared, patience), output, counter.interrupts());
+            let done = post_run::save(trial, record, folder);
             bundled(FinishedRun { unrecovered, ..done }, folder, &prepared, None)
         }
         Err(error) => post_run::not_set_up(begun, folder, &error),
     };
     runtime.shutdown_background();
     Ok(done)
+}
+
+/// Writes into the plan what a live run changed, and checks the run. Also returns its missing
+/// recovery, if more time may explain that.
+pub(super) fn judge_live(
+    mut begun: Trial,
+    folder: &RunFolder,
+    (prepared, patience): (&mut PreparedTest, Patience),
+    (mut output, stall): (RunOutput, Option<Stall>),
+    interrupts: &AtomicU32,
+) -> (Trial, Record, Option<Finding>) {
+    prepared.fitting.amend(&mut begun.plan, &output.record, &output.summary.phases);
+    // The run may have added faults.
+    prepared.fitting.test.faults.clone_from(&output.record.test().faults);
+    if begun.plan != prepared.plan {
+        let written = write_inputs(folder, &begun, prepared.test());
+        output.harness_errors.extend(written.err().map(|it| it.message));
+    }
+    let mut unrecovered = no_recovery(&output, patience.limit(&prepared.plan));
+    output.findings.extend(unrecovered.take_if(|_| patience == Patience::Extended));
+    let (trial, record) = post_run::conclude(begun, folder, prepared, output, stall, interrupts);
+    (trial, record, unrecovered)
 }
 
 /// Performs a simulated run, in virtual time on this thread.
@@ -246,7 +258,7 @@ fn verified(
 }
 
 /// Writes the bundle of a finished run.
-fn bundled(
+pub(super) fn bundled(
     mut done: FinishedRun,
     folder: &RunFolder,
     prepared: &PreparedTest,
@@ -274,7 +286,7 @@ fn background_runtime() -> Result<tokio::runtime::Runtime, Failure> {
         .map_err(|error| environment_failure("cannot start the runtime", &error))
 }
 
-fn environment_failure(what: &str, error: &dyn std::fmt::Display) -> Failure {
+pub(super) fn environment_failure(what: &str, error: &dyn std::fmt::Display) -> Failure {
     Failure::new(Status::Environment, format!("{what}: {error}"), "see `tribunal doctor`")
 }
 
@@ -296,7 +308,11 @@ fn new_folder(store: &Path, started: &str, plan: &Plan) -> Result<RunFolder, Fai
     }
 }
 
-fn write_inputs(folder: &RunFolder, trial: &Trial, test: &TestFile) -> Result<(), Failure> {
+pub(super) fn write_inputs(
+    folder: &RunFolder,
+    trial: &Trial,
+    test: &TestFile,
+) -> Result<(), Failure> {
     let written = folder
         .replace_json("plan.json", &PlanFile { plan: &trial.plan, test })
         .and_then(|()| {
@@ -328,23 +344,11 @@ fn live(
     token: (String, String),
     origin: Instant,
     (prepared, patience): (&PreparedTest, Patience),
-    (progress, interrupts): (watch::Sender<Progress>, mpsc::UnboundedReceiver<()>),
+    channels: (watch::Sender<Progress>, mpsc::UnboundedReceiver<()>),
 ) -> Result<(RunOutput, Option<Stall>), ClusterError> {
     let _inside = runtime.enter();
-    let (cluster, access) = live_cluster::cluster_and_access(folder, token, origin, prepared)?;
-    let mut run = run_options(prepared, cluster.is_some());
-    run.plan.recovery_limit = patience.limit(&prepared.plan);
-    let options = LiveOptions {
-        run,
-        cluster,
-        access,
-        folder: folder.clone(),
-        origin,
-        progress,
-        interrupts,
-        monitors: prepared.monitors(),
-        stop_on_violation: prepared.stop_on_violation,
-    };
+    let options =
+        live_cluster::live_options(folder, token, origin, (prepared, patience), channels)?;
     drive_fitted(options, prepared.fitting.clone(), memory::limits(prepared), runtime.handle())
 }
 

@@ -1,16 +1,19 @@
 //! Makes the live cluster of a run, and the access of its clients.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
-use tribunal_cluster::{ClusterError, Ledger};
-use tribunal_engine::{Access, ClusterWithSpec, RunFolder};
+use tokio::sync::{mpsc, watch};
+use tribunal_cluster::{Cluster, ClusterError, Ledger};
+use tribunal_engine::{Access, ClusterWithSpec, LiveOptions, Progress, RunFolder};
 use tribunal_history::{Action, FaultFamily, Plan, Status};
 use tribunal_systems::{Authority, ClientSecurity, Clients, FolderSystem, Foreign, TlsError};
 
-use crate::clusters::{Driver, LiveParts};
+use super::Patience;
+use crate::clusters::{Driver, LiveParts, world};
 use crate::failure::Failure;
-use crate::plan::PreparedTest;
+use crate::plan::{PreparedTest, run_options};
 
 fn no_tls(error: TlsError) -> ClusterError {
     let remedy = "leave --option tls=on out".to_owned();
@@ -22,13 +25,40 @@ fn too_many_files(what: String) -> ClusterError {
     ClusterError::Environment { what, remedy }
 }
 
+/// Options of the live driver, with a cluster that is not started yet.
+///
+/// # Errors
+/// As [`cluster_and_access`].
+pub(super) fn live_options(
+    folder: &RunFolder,
+    tokens: (String, String),
+    origin: Instant,
+    (prepared, patience): (&PreparedTest, Patience),
+    (progress, interrupts): (watch::Sender<Progress>, mpsc::UnboundedReceiver<()>),
+) -> Result<LiveOptions, ClusterError> {
+    let (cluster, access) = cluster_and_access(folder, tokens, origin, prepared)?;
+    let mut run = run_options(prepared, cluster.is_some());
+    run.plan.recovery_limit = patience.limit(&prepared.plan);
+    Ok(LiveOptions {
+        run,
+        cluster,
+        access,
+        folder: folder.clone(),
+        origin,
+        progress,
+        interrupts,
+        monitors: prepared.monitors(),
+        stop_on_violation: prepared.stop_on_violation,
+    })
+}
+
 /// Makes the cluster of a plan without starting it, and the clients' access to it.
 ///
 /// # Errors
 /// If the run's ledger cannot be created, or this machine cannot use TLS.
-pub(super) fn cluster_and_access(
+fn cluster_and_access(
     folder: &RunFolder,
-    (token, agent_token): (String, String),
+    tokens: (String, String),
     origin: Instant,
     prepared: &PreparedTest,
 ) -> Result<(Option<ClusterWithSpec>, Access), ClusterError> {
@@ -50,16 +80,41 @@ pub(super) fn cluster_and_access(
     let spec = prepared.system.spec(plan, object, &program, authority.as_ref()).map_err(no_tls)?;
     let spec = spec.expect("invariant: a system whose clients connect has nodes");
     let machines = prepared.machines().ok().flatten();
-    machines.iter().try_for_each(|machines| prepared.probe(machines))?;
+    let mut cluster = if prepared.cluster.is_virtual() {
+        world::cluster(plan, &*prepared.system, tokens.0, is_lossy(prepared), origin)
+    } else {
+        machines.iter().try_for_each(|machines| prepared.probe(machines))?;
+        real_cluster(folder, tokens, origin, program, prepared)?
+    };
+    let steps = prepared.system.programs().and_then(|it| it.folder()?.steps(plan));
+    steps.into_iter().for_each(|steps| cluster.set_steps(steps));
+    prepared.system.folder().inspect(|folder| cluster.define_faults(folder.faults(plan)));
+    machines.into_iter().for_each(|machines| cluster.equip(machines));
+    Ok((Some(ClusterWithSpec { cluster, spec }), access))
+}
+
+/// Whether our own nodes lose unsynced bytes at a kill.
+fn is_lossy(prepared: &PreparedTest) -> bool {
+    prepared.plan.schedule.families().contains(&FaultFamily::Power)
+        && prepared.system.programs().is_none()
+}
+
+fn real_cluster(
+    folder: &RunFolder,
+    (token, agent_token): (String, String),
+    origin: Instant,
+    program: PathBuf,
+    prepared: &PreparedTest,
+) -> Result<Box<dyn Cluster>, ClusterError> {
+    let plan = &prepared.plan;
     let uploads = prepared.system.folder().map_or(Ok(Vec::new()), |folder| folder.uploads(plan));
-    let mut cluster = prepared.cluster.make(LiveParts {
+    Ok(prepared.cluster.make(LiveParts {
         plan,
         folder: folder.path().to_path_buf(),
         ledger: Arc::new(Ledger::create(folder.path(), &folder.id())?),
         token,
         agent_token,
-        lossy: plan.schedule.families().contains(&FaultFamily::Power)
-            && prepared.system.programs().is_none(),
+        lossy: is_lossy(prepared),
         origin,
         program,
         uploads: uploads.map_err(too_many_files)?,
@@ -80,12 +135,7 @@ pub(super) fn cluster_and_access(
             .system
             .programs()
             .is_none_or(Foreign::reaches_private_networks),
-    });
-    let steps = prepared.system.programs().and_then(|it| it.folder()?.steps(plan));
-    steps.into_iter().for_each(|steps| cluster.set_steps(steps));
-    prepared.system.folder().inspect(|folder| cluster.define_faults(folder.faults(plan)));
-    machines.into_iter().for_each(|machines| cluster.equip(machines));
-    Ok((Some(ClusterWithSpec { cluster, spec }), access))
+    }))
 }
 
 /// Checks that a run which starts the executable `tribunal` knows where it is.
@@ -98,7 +148,7 @@ pub(super) fn require_program(prepared: &PreparedTest) -> Result<(), Failure> {
         (_, Driver::Simulator) => return Ok(()),
         (Some(program), _) if program.is_file() => return Ok(()),
         (Some(program), _) => format!("there is no program {}", program.display()),
-        (None, Driver::Containers | Driver::Namespaces | Driver::Hosts) => {
+        (None, Driver::Containers | Driver::Namespaces | Driver::Hosts | Driver::World) => {
             format!("cluster '{cluster}' needs the program tribunal")
         }
         (None, _) if prepared.machines()?.is_some() => {

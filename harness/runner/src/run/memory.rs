@@ -64,6 +64,8 @@ fn window_of(prepared: &PreparedTest) -> Option<Window> {
         && !workload.has_own_model()
         && prepared.has_unique_values()
         && prepared.test().own.is_empty()
+        // Such a run is judged outside its world, from its files.
+        && !prepared.cluster.is_virtual()
         // Grades need every operation.
         && prepared.system.programs().and_then(Foreign::messages).is_none();
     let mut faults = FaultProfile::planned(&prepared.plan.schedule.faults);

@@ -30,7 +30,7 @@ const CHECK_TIME_PER_EVENT: Duration = Duration::from_micros(20);
 /// Number of states for each key in a brief check.
 const BRIEF_STATES: u64 = 20_000;
 
-/// Checks a run, writes its remaining files, and renders the report.
+/// Completes the record of a live run from its folder, and checks it.
 pub(super) fn conclude(
     trial: Trial,
     folder: &RunFolder,
@@ -38,7 +38,7 @@ pub(super) fn conclude(
     mut run_output: RunOutput,
     stall: Option<Stall>,
     interrupts: &AtomicU32,
-) -> FinishedRun {
+) -> (Trial, Record) {
     // A node that ends on a full disk logs a fatal line first. So may the other nodes, which share
     // the disk, and none of them is at fault.
     let error = run_output.summary.harness_error.as_deref().unwrap_or_default();
@@ -65,7 +65,7 @@ pub(super) fn conclude(
     let (mut trial, mut record) = judged(trial, prepared, run_output, evidence, interrupts);
     crate::run::causes::note_applied_twice(&mut trial, &record, prepared);
     record.messages = routed_messages(&prepared.context, folder, (&trial, &record));
-    save(trial, record, folder)
+    (trial, record)
 }
 
 /// Adds the results of a run to its description, and checks the run. `evidence` has its

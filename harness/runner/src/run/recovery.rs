@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
 use tribunal_engine::{PROGRESS, RECOVERY, RunOutput};
 use tribunal_history::{
     Call, Check, Cost, FaultFamily, FaultRecord, Finding, GateKind, Injection, Nanos, NodeEvent,
@@ -12,7 +13,7 @@ use tribunal_history::{
 const EXTENDED_MIN: Nanos = Nanos::from_secs(30);
 
 /// Time that a run waits for its system to recover.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Patience {
     Planned,
     /// The system has already missed the planned limit once.

@@ -143,12 +143,15 @@ fn repeating(
     let patience =
         if question == Question::Recovery { Patience::Extended } else { Patience::Planned };
     let (reason, mut runs) = (question.reason(&prepared), vec![first]);
+    // In a virtual world, only a run with more time differs from the one before.
+    let most = match question {
+        _ if !prepared.cluster.is_virtual() => REPETITIONS_MAX,
+        Question::Recovery => 1,
+        Question::Stall | Question::Start => return Ok(runs.remove(0)),
+    };
     let mut is_answered = false;
-    while !is_answered && runs.len() <= REPETITIONS_MAX && !interrupts.is_interrupted() {
-        context.say(format!(
-            "repeating the run ({} of at most {REPETITIONS_MAX}): {reason}",
-            runs.len()
-        ));
+    while !is_answered && runs.len() <= most && !interrupts.is_interrupted() {
+        context.say(format!("repeating the run ({} of at most {most}): {reason}", runs.len()));
         // After a known crash the repetition counts, so its own questions need answers.
         let again = if question == Question::Start && has_entries(&prepared) {
             repeating(prepared.clone(), position, settings, &[Question::Stall, Question::Recovery])

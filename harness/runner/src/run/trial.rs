@@ -57,6 +57,15 @@ fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
             command("repeat its plan", "run --plan", ""),
             command(often, "replay", " --cluster process --times 20"),
         ],
+        clusters::VIRTUAL => {
+            let has_messages = prepared.system.programs().is_some_and(|it| it.messages().is_some());
+            let live = if has_messages { clusters::PROCESS } else { clusters::NAMESPACE };
+            vec![
+                command("repeat it, byte for byte", "replay", &system),
+                command("shrink it, if it failed", "shrink", &system),
+                command(often, "replay", &format!(" --cluster {live} --times 20{system}")),
+            ]
+        }
         _ => vec![
             command("repeat the plan", "run --plan", &format!("{system}{sites}")),
             command(

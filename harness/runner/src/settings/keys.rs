@@ -96,7 +96,7 @@ pub(super) static KEYS: [Key; 46] = [
         .help("Read the fault schedule from a file instead of drawing it from the seed"),
     of_run("cluster", Kind::Name, |it| Field::Text(&mut it.cluster))
         .value_name("CLUSTER")
-        .help("Cluster of the nodes: process, namespace, docker, ssh, kubernetes or sim")
+        .help("Cluster of the nodes: process, namespace, docker, ssh, kubernetes, sim or virtual")
         .default("process"),
     of_run("nodes", Kind::Number, |it| Field::Count(&mut it.nodes))
         .help("Number of nodes")
@@ -146,7 +146,7 @@ pub(super) static KEYS: [Key; 46] = [
     of_run("stop-on-violation", Kind::Switch, |it| Field::Switch(&mut it.stop_on_violation))
         .help("End the load at the first violation; heal, final reads and report follow as usual"),
     of_run("verify", Kind::Switch, |it| Field::Switch(&mut it.verify))
-        .help("Simulate the run twice more in separate processes, and compare all events"),
+        .help("Repeat a simulated or virtual run in separate processes, and compare all events"),
     of_run("hosts", Kind::Names, |it| Field::Text(&mut it.sites.hosts)).help(
         "Hosts of --cluster ssh, one for each node, as a,user@b,c=10.0.0.5 (its address for peers)",
     ),

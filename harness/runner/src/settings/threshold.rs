@@ -170,6 +170,9 @@ pub(crate) fn measure(trial: &mut Trial, record: &Record, grades: Option<&Grades
         let threshold = Threshold::parse(&check.name);
         let threshold = threshold.expect("invariant: a row is named by its threshold");
         *check = match threshold.figure {
+            figure if figure.is_of_speed() && trial.plan.cluster == super::VIRTUAL => {
+                Check { figure: "not applied in virtual time".into(), ..threshold.pending() }
+            }
             Figure::Unknown => {
                 threshold.check_batch(u64::from(trial.verdict == Verdict::Unknown), 1)
             }

@@ -3,7 +3,7 @@
 mod changes;
 
 pub use changes::change_since_run;
-pub(crate) use changes::changed_record;
+pub(crate) use changes::{changed_record, described};
 
 use std::io::Read;
 
@@ -15,9 +15,18 @@ use crate::failure::Failure;
 
 /// Name of the bundle in a run's folder.
 pub(crate) const BUNDLE_FILE: &str = "bundle.json";
+/// Name of the file from which a virtual run is repeated.
+pub(crate) const WORLD_FILE: &str = "world.json";
 /// Files whose digests the bundle contains.
-const DIGESTED_FILES: [&str; 6] =
-    ["plan.json", "test.json", HISTORY_FILES[0], HISTORY_FILES[1], "faults.jsonl", "nodes.jsonl"];
+const DIGESTED_FILES: [&str; 7] = [
+    "plan.json",
+    "test.json",
+    HISTORY_FILES[0],
+    HISTORY_FILES[1],
+    "faults.jsonl",
+    "nodes.jsonl",
+    WORLD_FILE,
+];
 /// Number of bytes at the start of an executable that are searched for the linker's build id.
 const BUILD_ID_SEARCH_BYTES: u64 = 64 << 10;
 /// Entry among the formats of a run whose prefixes were judged, which decides where its load ends.

@@ -28,8 +28,8 @@ const VERSION_BYTES_MAX: u64 = 200;
 const PROGRAM_BYTES_MAX: u64 = 1 << 30;
 const PROGRAMS_MAX: usize = 32;
 
-/// Path, inode and time of the last change of a file.
-type Stamp = (PathBuf, u64, i64, i64);
+/// Path, inode and time of the last change of a file, and whether its version is wanted.
+type Stamp = (PathBuf, u64, i64, i64, bool);
 /// Shrinking fails many times with the same programs, which may be large.
 static EXAMINED: Mutex<BTreeMap<Stamp, UsedProgram>> = Mutex::new(BTreeMap::new());
 
@@ -73,9 +73,14 @@ pub(crate) fn is_well_known(name: &str) -> bool {
     ANSWERING.split(' ').any(|known| known == name)
 }
 
+/// SHA-256 of a program or library; `None` if it cannot be read or is too large.
+pub(crate) fn digest_of(path: &Path) -> Option<String> {
+    examined(path.to_path_buf(), false)?.sha256
+}
+
 fn examined(path: PathBuf, asks: bool) -> Option<UsedProgram> {
     let file = path.metadata().ok().filter(|it| it.is_file() && it.len() <= PROGRAM_BYTES_MAX)?;
-    let stamp = (path, file.ino(), file.ctime(), file.ctime_nsec());
+    let stamp = (path, file.ino(), file.ctime(), file.ctime_nsec(), asks);
     let mut known = EXAMINED.lock().unwrap_or_else(PoisonError::into_inner);
     if !known.contains_key(&stamp) {
         let mut content = BufReader::new(File::open(&stamp.0).ok()?.take(PROGRAM_BYTES_MAX));

@@ -29,6 +29,7 @@ fn wrong_settings_are_refused_with_advice() {
         assert_refused(own_protocol::test(false).set(key, value), Status::Usage, words);
     }
     assert_refused(own_server::test(false).cluster("sim"), Status::Usage, "cannot be simulated");
+    assert_refused(own_server::test(false).cluster("virtual"), Status::Usage, "written in Rust");
 }
 
 #[test]

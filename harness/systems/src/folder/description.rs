@@ -197,14 +197,16 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
 }
 
 fn cluster(name: &Spanned<String>, source: Source<'_>) -> Result<String, FolderError> {
-    if ["process", "namespace", "docker", "kubernetes"].contains(&name.get_ref().as_str()) {
+    if ["process", "namespace", "docker", "kubernetes", "virtual"]
+        .contains(&name.get_ref().as_str())
+    {
         return Ok(name.get_ref().clone());
     }
     let message = format!("a folder cannot choose the cluster '{}'", name.get_ref());
     Err(source.error(
         name.span(),
         message,
-        "write \"process\", \"namespace\", \"docker\" or \"kubernetes\"",
+        "write \"process\", \"namespace\", \"docker\", \"kubernetes\" or \"virtual\"",
     ))
 }
 

@@ -23,7 +23,7 @@ pub(super) struct SystemFile {
     pub(super) about: String,
     /// Cluster of the nodes, unless a flag, the project file or a campaign names one. The default
     /// is `process`; `tribunal new system` writes `namespace` if the machine allows it.
-    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["process", "namespace", "docker", "kubernetes"])))]
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = ["process", "namespace", "docker", "kubernetes", "virtual"])))]
     pub(super) cluster: Option<Text>,
     /// Whether several runs may go on at once, because they share no file, port or service. By
     /// default they follow each other, with a hint that `false` turns off.

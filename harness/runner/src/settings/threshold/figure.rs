@@ -65,6 +65,14 @@ impl Figure {
         }
     }
 
+    /// Whether the figure depends on how fast the nodes compute.
+    pub(super) const fn is_of_speed(self) -> bool {
+        matches!(
+            self,
+            Figure::P50 | Figure::P99 | Figure::Throughput | Figure::Grade(Grade::Stable(_))
+        )
+    }
+
     pub(super) fn of(self, figures: &RunFigures) -> Option<u64> {
         match self {
             Figure::Recovery => figures.recovery.map(|time| time.0),

@@ -35,6 +35,8 @@ pub(in crate::shrink) struct LiveRuns<'a> {
     fatal: Option<Failure>,
     /// The last failed run of each candidate. One of them becomes the result.
     examples: Vec<(RunPlan, FinishedRun)>,
+    /// Candidate of each run in a virtual world, where another try needs another seed.
+    tried: Vec<RunPlan>,
     failed: u64,
     must_last: bool,
     /// The store's `latest` before the first run.
@@ -97,6 +99,7 @@ impl<'a> LiveRuns<'a> {
             effort,
             fatal: None,
             examples: Vec::new(),
+            tried: Vec::new(),
             failed: 0,
             must_last: false,
             latest,
@@ -180,7 +183,12 @@ impl Oracle for LiveRuns<'_> {
     fn start(&mut self, ticket: u64, candidate: &RunPlan) {
         // Claim, proxies and disks depend on the faults, so each candidate is prepared by itself.
         match prepare_from(&self.settings, Some(candidate.clone()), self.context) {
-            Ok(prepared) => {
+            Ok(mut prepared) => {
+                if prepared.cluster.is_virtual() {
+                    let tries = self.tried.iter().filter(|it| *it == candidate).count();
+                    prepared.vary_seed(tries as u64);
+                    self.tried.push(candidate.clone());
+                }
                 let position = BatchPosition { number: ticket, of: ticket, failed: self.failed };
                 let settings = self.settings.clone();
                 let perform = move |prepared| reproduce(prepared, Some(position), &settings);

@@ -5,7 +5,7 @@ use tribunal_history::{Nanos, RunPlan};
 use super::{Count, Effort, FailedRun};
 use crate::observer::Activity;
 use crate::plan::PreparedTest;
-use crate::regression::seed_of_run;
+use crate::plan::seed_of_run;
 use crate::run::{Examined, examine};
 use crate::shrink::numbering::renumbered;
 

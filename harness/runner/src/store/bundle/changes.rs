@@ -25,7 +25,7 @@ pub fn change_since_run(folder: &RunFolder) -> Option<String> {
 }
 
 /// Size and digest of a file, which may be larger than memory.
-pub(super) fn described(folder: &RunFolder, name: &str) -> Result<StoredFile, StoreError> {
+pub(crate) fn described(folder: &RunFolder, name: &str) -> Result<StoredFile, StoreError> {
     let path = folder.path().join(name);
     let describe = |file: File| {
         let bytes = file.metadata()?.len();

@@ -5,7 +5,7 @@ const SHOWN_MAX: usize = 400;
 
 /// First line in which two files differ.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Difference {
+pub(crate) struct Difference {
     /// Number of the line, counted from 1.
     pub line: u64,
     /// Recorded line; `None` past the end of the file.
@@ -16,7 +16,7 @@ pub(super) struct Difference {
 
 impl Difference {
     /// Describes the difference in three lines of text.
-    pub(super) fn describe(&self, file: &str) -> String {
+    pub(crate) fn describe(&self, file: &str) -> String {
         let shown = |line: &Option<String>| line.clone().unwrap_or_else(|| "the end".to_owned());
         format!(
             "{file} differs from line {} on\n    recorded: {}\n    now:      {}",
@@ -28,7 +28,7 @@ impl Difference {
 }
 
 /// First difference of two files; `None` if their bytes are equal. O(bytes).
-pub(super) fn difference(recorded: &[u8], now: &[u8]) -> Option<Difference> {
+pub(crate) fn difference(recorded: &[u8], now: &[u8]) -> Option<Difference> {
     if recorded == now {
         return None;
     }

@@ -1,0 +1,26 @@
+//! Rows that say whether a system suits a virtual world.
+
+use tribunal_history::{GateKind, Trial};
+
+use super::{Judged, Row};
+
+pub(super) fn rows(trial: &Trial) -> [Row; 2] {
+    let row = |name, result, found: &str| {
+        let remedy = "see `tribunal help virtual`, or use --cluster namespace";
+        let remedy = if result == Judged::Ok { "" } else { remedy };
+        Row { name, result, found: found.to_owned(), remedy }
+    };
+    let mut checks = trial.health.iter().chain(&trial.gates);
+    let is_inexact = checks.any(|it| it.kind() == GateKind::CallsFollowed);
+    let gaps = trial.health_row(GateKind::WorldGaps).map_or("no gaps", |it| &it.figure);
+    let repeated = trial.health_row(GateKind::RepeatsExactly);
+    let repeats = match repeated.and_then(|it| it.passed) {
+        Some(true) => Judged::Ok,
+        Some(false) => Judged::Wrong,
+        None => Judged::Unknown,
+    };
+    [
+        row("runs in virtual time", if is_inexact { Judged::Unknown } else { Judged::Ok }, gaps),
+        row("repeats exactly", repeats, repeated.map_or("not tried", |it| &it.figure)),
+    ]
+}

@@ -1,0 +1,131 @@
+//! Repeats a virtual run, and compares its system calls, record and logs.
+
+use serde::Serialize;
+use tribunal_history::{Bundle, Digest, Status, Verdict, with_thousands};
+
+use super::reproduce::{refuse_interrupted, result_text};
+use super::{ReplaySettings, Replayed};
+use crate::context::Context;
+use crate::environment;
+use crate::failure::Failure;
+use crate::run::failure_kinds;
+use crate::run::world::{NOT_REPEATED_HELP, WorldFile};
+use crate::settings::Settings;
+use crate::store::bundle::{self, BUNDLE_FILE, WORLD_FILE};
+use crate::store::stored::StoredRun;
+use crate::text::without_controls;
+
+/// Result of comparing the last repetition with the recorded run.
+#[derive(Serialize)]
+struct Comparison {
+    run: String,
+    reproduced: bool,
+    /// Number of repetitions. The first that differs is the last.
+    made: u64,
+    calls: u64,
+    trace: Digest,
+    differences: Vec<String>,
+    /// Programs, libraries and variables that are not those of the run.
+    changed: Vec<String>,
+    verdict: Verdict,
+    failures: Vec<String>,
+}
+
+/// Repeats the run once, or `--times` times.
+///
+/// # Errors
+/// If its folder was changed, or a repetition does not reach its end.
+pub(super) fn reproduce(
+    context: &Context,
+    settings: &ReplaySettings,
+    stored: &StoredRun,
+) -> Result<Replayed, Failure> {
+    refuse_interrupted(stored)?;
+    let times = if settings.times.is_some() { settings.times()? } else { 1 };
+    let (file, bundle) = read(stored)?;
+    let (system, maelstrom) = (settings.system.clone(), settings.maelstrom.clone());
+    let prepared = file.prepare(&Settings { system, maelstrom, ..Settings::default() }, context)?;
+    environment::require_room(&context.store, 0)?;
+    let (run, counter) = (stored.folder.id(), context.count_interrupts()?);
+    context.say(format!("replay {run}   cluster virtual"));
+    let place = context.store.join(format!("replay-{:016x}", environment::random_bits()?));
+    let mut made = 0;
+    let last = loop {
+        let second = file.run_again(&prepared, &stored.folder, place.clone(), &counter)?;
+        made += 1;
+        if made == times || !second.differences.is_empty() {
+            break second;
+        }
+        context.say(format!("[{made:>3}/{times}]  the same bytes"));
+    };
+    let (calls, trace) = (last.calls, last.trace);
+    let (differences, mut changed) = (last.differences.clone(), last.changes.clone());
+    let this = bundle::program();
+    if this != bundle.program {
+        changed.push(format!("{} made the run, but this is {this}", bundle.program));
+    }
+    let trial = last.judge(prepared, &counter);
+    let failures = failure_kinds(&trial).iter().map(ToString::to_string).collect();
+    let (reproduced, verdict) = (differences.is_empty(), trial.verdict);
+    let comparison =
+        Comparison { run, reproduced, made, calls, trace, differences, changed, verdict, failures };
+    let failure = comparison.failure();
+    Ok(Replayed {
+        status: failure.as_ref().map_or(Status::Valid, |it| it.status),
+        document: serde_json::to_value(&comparison).expect("invariant: a comparison is plain data"),
+        lines: comparison.lines(),
+        failure,
+    })
+}
+
+/// Reads the run's `world.json`, and checks that it and the record are as the run left them.
+fn read(stored: &StoredRun) -> Result<(WorldFile, Bundle), Failure> {
+    let (folder, id) = (&stored.folder, stored.folder.id());
+    let refusal = |reason: String| {
+        let help = format!("`tribunal run --plan {id}` repeats its plan");
+        Failure::new(Status::History, format!("run {id} cannot be reproduced: {reason}"), help)
+    };
+    let text = folder.read_bytes(WORLD_FILE).map_err(|_| {
+        refusal(format!("it has no {WORLD_FILE}, as after a failed world or in an archive"))
+    })?;
+    let bundle = bundle::read(folder)?;
+    let digest = Digest::of(&text);
+    let is_bundled = bundle.files.iter().any(|it| it.name == WORLD_FILE && it.digest == digest);
+    if !bundle.is_as_sealed() || !is_bundled {
+        return Err(refusal(format!("{WORLD_FILE} or {BUNDLE_FILE} was changed")));
+    }
+    if let Some(change) = bundle::changed_record(folder, &bundle) {
+        return Err(refusal(change));
+    }
+    let unreadable = |why| refusal(format!("{WORLD_FILE} of {}: {why}", bundle.program));
+    Ok((WorldFile::parse(&text).map_err(unreadable)?, bundle))
+}
+
+impl Comparison {
+    fn failure(&self) -> Option<Failure> {
+        let (status, why, help) = match self.changed.first() {
+            _ if self.reproduced => return None,
+            Some(change) => {
+                let help = "the recorded result stands; restore what has changed, or test the \
+                            change with `tribunal run --runs`";
+                (Status::Unknown, change.as_str(), help)
+            }
+            None => (Status::Harness, "the same programs ran differently", NOT_REPEATED_HELP),
+        };
+        Some(Failure::new(status, format!("{} was not reproduced: {why}", self.run), help))
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let Comparison { run, made, trace, .. } = self;
+        let mut lines = vec![match (self.reproduced, made) {
+            (true, 1) => format!("reproduced {run}: the same bytes"),
+            (true, _) => format!("reproduced {run}: the same bytes, {made} times of {made}"),
+            (false, _) => format!("{run} is not reproduced"),
+        }];
+        let details = self.differences.iter().chain(&self.changed);
+        lines.extend(details.map(|text| format!("  {}", without_controls(text, false))));
+        lines.push(format!("  {} system calls   trace {trace}", with_thousands(self.calls)));
+        lines.push(format!("  {}", result_text(self.verdict, &self.failures)));
+        lines
+    }
+}

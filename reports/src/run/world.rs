@@ -1,0 +1,36 @@
+//! Sentences about a run in a virtual world.
+
+use tribunal_history::{GateKind, RunState, Trial};
+
+use crate::run::rows::SENTENCE_MAX;
+use crate::text::clean;
+
+pub(super) fn is_virtual(trial: &Trial) -> bool {
+    trial.plan.cluster == "virtual"
+}
+
+/// Says whether the run repeats, and what its world lacked. Empty for other clusters.
+pub(super) fn sentences(trial: &Trial) -> Vec<String> {
+    if !is_virtual(trial) || trial.state == RunState::Running {
+        return Vec::new();
+    }
+    let mut sentences = Vec::new();
+    let mut add = |start: &str, text: &str| {
+        sentences.push(format!("{start}: {}.", clean(text, 3 * SENTENCE_MAX)));
+    };
+    if let Some(row) = trial.health_row(GateKind::RepeatsExactly) {
+        let start = match row.passed {
+            Some(true) => "The run repeats exactly",
+            Some(false) => "The run does not repeat exactly",
+            None => "It is not known whether the run repeats",
+        };
+        add(start, &row.figure);
+    }
+    if let Some(row) = trial.health_row(GateKind::WorldGaps) {
+        add("Gaps of the virtual world", &row.figure);
+    }
+    if !trial.phases.is_empty() {
+        sentences.push("All times and latencies are virtual.".into());
+    }
+    sentences
+}
