@@ -19,8 +19,8 @@ pub(crate) const SHARED_MEMORY: &str = "/dev/shm";
 /// Largest size of the data of all nodes together.
 pub(crate) const DATA_BYTES_MAX: u64 = 8 << 30;
 
-/// Folders that get an empty file system in memory, with its size in bytes. `/run` also has the
-/// sockets of the machine's services, which would answer in real time.
+/// Folders that get an empty file system in memory, with its largest size in bytes. `/run` also
+/// has the sockets of the machine's services, which would answer in real time.
 pub(crate) const OWN_FOLDERS: [(&str, u64); 4] =
     [("/run", DATA_BYTES_MAX), ("/tmp", 1 << 30), ("/var/tmp", 1 << 30), (SHARED_MEMORY, 1 << 30)];
 

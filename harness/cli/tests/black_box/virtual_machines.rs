@@ -93,7 +93,8 @@ fn synced_writes_survive_cuts_at_every_call() {
 #[test]
 fn a_cut_loses_unsynced_writes() {
     let Some(tribunal) = store_with_disks() else { return };
-    let ended = run(&tribunal, REDIS, &[fault("power", "power")], "--option appendfsync=no");
+    let ended =
+        run(&tribunal, REDIS, &[fault("power", "power")], "--workload set --option appendfsync=no");
     ended.exits(1).prints("lost element").prints("The run repeats exactly");
 }
 
@@ -142,14 +143,15 @@ fn boot_id_and_shared_memory_outlast_only_a_kill() {
 
 #[test]
 fn a_kill_at_an_event_precedes_the_next_call() {
-    for (event, last) in [("syncs", "written"), ("renames", "synced")] {
+    for (event, file, last) in [("syncs", "mark", "written"), ("renames", "marked", "synced")] {
         let Some(tribunal) = store_with_disks().filter(|_| has_program("python3")) else { return };
         let steps = "import os, time; file = open('mark', 'x'); time.sleep(2); \
                      os.write(1, b'saw written\\n'); os.fsync(file); os.write(1, b'saw synced\\n'); \
                      os.rename('mark', 'marked'); os.write(1, b'saw renamed\\n')";
         tribunal.file("steps.py", steps);
         let mut kill = fault("kill", "kill");
-        kill["on"] = json!({ "event": event, "what": "mark" });
+        kill["on"] = json!({ "event": event, "what": file });
+        kill["place"] = json!("node");
         let system = after("mkdir once && python3 -S {here}/steps.py & true");
         run(&tribunal, &system, &[kill], "").exits(0);
         assert_eq!(seen(&tribunal).last().unwrap(), last);

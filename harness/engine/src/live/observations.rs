@@ -2,16 +2,30 @@
 
 use tribunal_cluster::observations::Seen;
 use tribunal_cluster::{DriverEvent, Interpreter};
-use tribunal_history::{Action, Check, NodeId, Observation, with_thousands};
+use tribunal_history::{Action, Check, Nanos, NodeId, Observation, with_thousands};
 
 use super::Driver;
 
 /// Largest number of observations between two looks at the clients and the clock.
 const AT_ONCE_MAX: usize = 64;
+/// Longest wait for a fault in which the driver blocks its thread. The runtime's timers count
+/// whole milliseconds, in which a node gets far beyond the event.
+const BLOCKING_MAX: Nanos = Nanos::from_micros(100);
 
 impl Driver {
     pub(super) fn observe(&mut self, seen: &Seen) {
         if self.run.observe(self.now(), &seen.observation()) {
+            self.handle_event(DriverEvent::Woke);
+            self.await_near_wake();
+        }
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "the wait is for a time, and very short")]
+    fn await_near_wake(&mut self) {
+        let now = self.now();
+        if let Some(wake) = self.wake.take_if(|wake| *wake <= now + BLOCKING_MAX) {
+            std::thread::sleep(wake.to_duration().saturating_sub(now.to_duration()));
+            self.drain();
             self.handle_event(DriverEvent::Woke);
         }
     }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::{env, io};
 
 use nix::mount::{MsFlags, mount};
+use nix::sys::sysinfo::sysinfo;
 use tribunal_cluster::launching::paths_in;
 use tribunal_history::NodeId;
 use tribunal_namespace::isolating::{KeptEntries, entries_with};
@@ -68,6 +69,7 @@ fn needed_paths(options: &WorldOptions, program: &Path, working: &Path) -> Vec<P
 }
 
 fn cover(folder: &Path, bytes: u64, kept: &KeptEntries) -> io::Result<()> {
+    let bytes = bytes.min(sysinfo()?.ram_total() / 2);
     let settings = format!("mode=1777,size={bytes},nr_inodes={FILES_MAX}");
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOATIME;
     mount(Some("world"), folder, Some("tmpfs"), flags, Some(settings.as_str()))?;

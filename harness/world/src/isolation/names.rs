@@ -12,19 +12,21 @@ use crate::HostId;
 use crate::layout::ROOT;
 use crate::network::address_of;
 
-const DATABASES: [&str; 8] =
-    ["passwd", "group", "shadow", "hosts", "networks", "protocols", "services", "netgroup"];
+const DATABASES: [&str; 7] =
+    ["passwd", "group", "shadow", "networks", "protocols", "services", "netgroup"];
 
 /// Names and texts of the files. Call it while the machine's services are still visible.
 pub(super) fn files(nodes: u16) -> [(&'static str, String); 4] {
     let clients = address_of(HostId::CONTROLLER);
     let subnet = Subnet::at((clients.to_bits() & !0xff).into());
+    let in_files = DATABASES.map(|name| format!("{name}: files\n"));
     let others =
         format!("127.0.0.1 localhost\n::1 ip6-localhost\n{clients} {}\n", HostId::CONTROLLER);
     [
         ("hosts", host_names(subnet, nodes, &others)),
-        ("nsswitch.conf", DATABASES.map(|name| format!("{name}: files\n")).concat()),
-        // A program with its own resolver is refused at once, by its own host.
+        // Without `dns`, Go 1.19 gives an unknown name neither an address nor an error.
+        ("nsswitch.conf", format!("hosts: files dns\n{}", in_files.concat())),
+        // The asking program's own host refuses each query at once.
         ("resolv.conf", "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n".into()),
         ("passwd", users()),
     ]

@@ -25,6 +25,7 @@ use tribunal_tracer::{Clock, Follower, VirtualTime};
 
 use super::World;
 use super::clocks::origin;
+use crate::ids::Time;
 use crate::isolation::folders::bind;
 use crate::layout::{MACHINES, data_of};
 use crate::{GapKind, HostId};
@@ -40,12 +41,14 @@ pub(super) struct Machines {
     time: Arc<VirtualTime>,
     by_host: BTreeMap<HostId, Machine>,
     observer: Option<Observer>,
+    /// Time of the latest bytes from each host to each other.
+    last_bytes: BTreeMap<(HostId, HostId), Time>,
 }
 
 impl Default for Machines {
     fn default() -> Machines {
         let time = Arc::new(VirtualTime::new(origin));
-        Machines { time, by_host: BTreeMap::new(), observer: None }
+        Machines { time, by_host: BTreeMap::new(), observer: None, last_bytes: BTreeMap::new() }
     }
 }
 

@@ -68,10 +68,11 @@ impl World {
     /// Our limit must not count against a node. The controller kills the rest of a node that has
     /// ended by itself, so this follows every end.
     fn note_full_folders(&mut self, host: HostId) {
-        for (folder, bytes) in OWN_FOLDERS {
+        for (folder, _) in OWN_FOLDERS {
             let Ok(space) = statvfs(folder) else { continue };
             if space.blocks_free() < space.blocks() / FULL_BELOW_ONE_IN || space.files_free() == 0 {
-                let what = format!("a nearly full {folder}, which has {} GiB", bytes >> 30);
+                let size = (space.blocks() * space.fragment_size()) >> 20;
+                let what = format!("a nearly full {folder}, which has {size} MiB");
                 self.gap(host, GapKind::Inexact, what);
             }
         }

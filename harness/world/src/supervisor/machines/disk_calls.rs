@@ -38,7 +38,6 @@ impl World {
         let mut machine = self.machines.by_host.remove(&call.host).ok_or(Errno::EIO)?;
         let handled = work(self, &mut machine);
         self.machines.by_host.insert(call.host, machine);
-        self.send_observations();
         handled
     }
 
@@ -79,6 +78,9 @@ impl World {
                 }
                 _ => execute(),
             });
+        if matches!(call.number, libc::SYS_rename | libc::SYS_renameat | libc::SYS_renameat2) {
+            self.after_event();
+        }
         Ok(Unfinished { result, parts: parts.into(), is_held: false })
     }
 
@@ -90,14 +92,16 @@ impl World {
                 Err(error) => return self.fail(error.to_string()),
             }
             rest.parts.pop_front();
+            self.after_event();
         }
     }
 
     /// Makes the caller's whole disk durable, or waits while its syncs are held.
     pub(in crate::supervisor) fn sync_disk(&mut self, call: &Call) -> Handled {
-        self.with_machine(call, |_, machine| {
+        self.with_machine(call, |world, machine| {
             machine.unfinished.remove(&call.thread);
             if !machine.is_mounted || machine.follower.sync_all() {
+                world.after_event();
                 return DONE;
             }
             let held = Unfinished { result: Ok(0), parts: VecDeque::new(), is_held: true };

@@ -1,6 +1,5 @@
 //! Reports of syncs, renames and sends. The controller reads each before the node's next step.
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Write};
 
@@ -10,17 +9,18 @@ use tribunal_cluster::observations::{CONNECTION, DATA, Observations, SILENCE, Se
 use tribunal_history::{Action, NodeId};
 
 use crate::HostId;
-use crate::ids::Time;
+use crate::ids::{MICROSECOND, Time};
 use crate::supervisor::World;
 use crate::supervisor::call::Call;
+
+/// Time for which a thread stands still after an event. The engine begins a fault after half of it.
+const REST: Time = 2 * MICROSECOND;
 
 pub(super) struct Observer {
     /// Pipe to the controller, which does not block.
     pipe: File,
     observations: Observations,
     queue: Receiver<Seen>,
-    /// Time of the latest bytes from each host to each other.
-    last_bytes: BTreeMap<(HostId, HostId), Time>,
 }
 
 impl World {
@@ -36,23 +36,20 @@ impl World {
             let to = observations.clone();
             machine.thread.run(move |it| it.report_files(&to))?;
         }
-        let last_bytes = BTreeMap::new();
-        self.machines.observer = Some(Observer { pipe, observations, queue, last_bytes });
+        self.machines.observer = Some(Observer { pipe, observations, queue });
         Ok(())
     }
 
-    /// Passes the queued observations on, and ends the turn if there were any.
-    pub(super) fn send_observations(&mut self) {
+    /// Ends the turn after an event, and passes the queued observations on. The turn ends also if
+    /// nobody observes, so that observing does not change a run.
+    pub(super) fn after_event(&mut self) {
+        (self.scheduler.ends_turn, self.scheduler.rest) = (true, Some(REST));
         let Some(observer) = &mut self.machines.observer else { return };
-        if observer.queue.is_empty() {
-            return;
-        }
         while let Ok(seen) = observer.queue.try_recv() {
             let line = serde_json::to_string(&seen).unwrap_or_default() + "\n";
             // The pipe is empty at each turn, unless the controller has stopped listening.
             let _ = observer.pipe.write_all(line.as_bytes());
         }
-        self.scheduler.ends_turn = true;
     }
 
     /// Holds the thread if this send is a crash point, and reports bytes after a silence.
@@ -68,8 +65,8 @@ impl World {
             machine.held_sender = Some(call.thread);
             self.hold(call.thread);
         }
-        let (Some(observer), Some(to)) = (&mut self.machines.observer, to) else { return };
-        let last = observer.last_bytes.insert((call.host, to), self.now);
+        let Some(to) = to else { return };
+        let last = self.machines.last_bytes.insert((call.host, to), self.now);
         if last.is_none_or(|last| self.now - last >= SILENCE.as_nanos() as Time) {
             self.report_send(call.host, to, DATA);
         }
@@ -81,11 +78,13 @@ impl World {
     }
 
     fn report_send(&mut self, from: HostId, to: HostId, label: &str) {
-        let is_between_nodes = from != to && ![from, to].contains(&HostId::CONTROLLER);
-        if let Some(observer) = self.machines.observer.as_ref().filter(|_| is_between_nodes) {
+        if from == to || [from, to].contains(&HostId::CONTROLLER) {
+            return;
+        }
+        if let Some(observer) = &self.machines.observer {
             let (node, peer) = (NodeId(from.0), Some(NodeId(to.0)));
             observer.observations.add(node, Action::Sends, label.as_bytes(), peer);
-            self.send_observations();
         }
+        self.after_event();
     }
 }
