@@ -24,6 +24,7 @@ mod stub;
 mod sys;
 #[cfg(target_arch = "x86_64")]
 mod tracer;
+mod virtual_time;
 
 pub use control::{Control, Needs};
 pub use gap::Gap;
@@ -33,3 +34,17 @@ pub use probe::{probe, probe_in};
 pub use refusal::Refusal;
 pub use shared::clock::Clock;
 pub use shared::files::FileElsewhere;
+#[cfg(target_arch = "x86_64")]
+#[doc(hidden)]
+pub use tracer::follower::Follower;
+#[doc(hidden)]
+pub use virtual_time::VirtualTime;
+
+/// Parts that the supervisor of virtual time uses too.
+#[doc(hidden)]
+pub mod parts {
+    pub use crate::shared::clock::{MONOTONIC_IDS, Skew, WALL_IDS};
+    #[cfg(target_arch = "x86_64")]
+    pub use crate::stub::{CODE_SIZE, START, image::build as vdso_image};
+    pub use crate::sys::{Mapping, install_filter};
+}

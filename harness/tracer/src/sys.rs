@@ -17,10 +17,11 @@ const NONE: c_long = 0;
 
 /// Shared mapping of the first page of a file.
 #[derive(Debug)]
-pub(crate) struct Mapping(usize);
+pub struct Mapping(usize);
 
 impl Mapping {
-    pub(crate) fn new(file: &File) -> Result<Self> {
+    /// Maps the page for reading and writing.
+    pub fn new(file: &File) -> Result<Self> {
         let (access, fd) = (libc::PROT_READ | libc::PROT_WRITE, file.as_raw_fd());
         // SAFETY: the kernel chooses an unused address.
         let at = unsafe { libc::mmap(std::ptr::null_mut(), PAGE, access, libc::MAP_SHARED, fd, 0) };
@@ -28,7 +29,7 @@ impl Mapping {
     }
 
     /// Words of the page. An access raises SIGBUS if the file was truncated.
-    pub(crate) fn words(&self) -> &[AtomicU64; PAGE / 8] {
+    pub fn words(&self) -> &[AtomicU64; PAGE / 8] {
         // SAFETY: the page is aligned and lives as long as `self`; atomics allow other writers.
         unsafe { &*(self.0 as *const _) }
     }
@@ -89,7 +90,7 @@ pub(crate) fn allow_tracer(tracer: i32) {
 }
 
 /// Installs a seccomp filter, without the slow mitigations that older kernels add to one.
-pub(crate) fn install_filter(code: &mut [libc::sock_filter]) -> Result<()> {
+pub fn install_filter(code: &mut [libc::sock_filter]) -> Result<()> {
     let program = libc::sock_fprog { len: code.len() as u16, filter: code.as_mut_ptr() };
     let (mode, flags) = (libc::SECCOMP_SET_MODE_FILTER, libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW);
     // SAFETY: the kernel only reads `program` and `code`.

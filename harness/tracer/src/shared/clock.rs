@@ -7,12 +7,12 @@ pub(crate) const SECOND: i64 = 1_000_000_000;
 pub(crate) const TRUE_RATE: i128 = 1 << 32;
 
 /// Set of the clock ids that follow [`Clock::Wall`].
-pub(crate) const WALL_IDS: u32 = 1 << libc::CLOCK_REALTIME
+pub const WALL_IDS: u32 = 1 << libc::CLOCK_REALTIME
     | 1 << libc::CLOCK_REALTIME_COARSE
     | 1 << libc::CLOCK_REALTIME_ALARM
     | 1 << libc::CLOCK_TAI;
 /// Set of the clock ids that follow [`Clock::Monotonic`].
-pub(crate) const MONOTONIC_IDS: u32 = 1 << libc::CLOCK_MONOTONIC
+pub const MONOTONIC_IDS: u32 = 1 << libc::CLOCK_MONOTONIC
     | 1 << libc::CLOCK_MONOTONIC_COARSE
     | 1 << libc::CLOCK_MONOTONIC_RAW
     | 1 << libc::CLOCK_BOOTTIME
@@ -39,27 +39,29 @@ pub(crate) fn host_now(id: i32) -> Option<i64> {
 
 /// Error of one clock. `stub/code.s` computes the same function as [`Skew::node_time`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Skew {
+#[doc(hidden)]
+pub struct Skew {
     /// Host's time at which the node was ahead by `offset`.
-    pub(crate) base: i64,
-    pub(crate) offset: i64,
+    pub base: i64,
+    pub offset: i64,
     /// Gain in [`TRUE_RATE`] nanoseconds of the host.
-    pub(crate) drift: i64,
+    pub drift: i64,
     /// Further offset in every second period since `strobe_start`.
-    pub(crate) strobe_by: i64,
+    pub strobe_by: i64,
     /// 0 without a strobe.
-    pub(crate) strobe_period: i64,
-    pub(crate) strobe_start: i64,
+    pub strobe_period: i64,
+    pub strobe_start: i64,
 }
 
+#[doc(hidden)]
 impl Skew {
     /// Offset at a time of the host, without the strobe.
-    pub(crate) fn offset_at(&self, host: i64) -> i64 {
+    pub fn offset_at(&self, host: i64) -> i64 {
         let gain = (i128::from(host.saturating_sub(self.base)) * i128::from(self.drift)) >> 32;
         narrow(gain + i128::from(self.offset))
     }
 
-    pub(crate) fn node_time(&self, host: i64) -> i64 {
+    pub fn node_time(&self, host: i64) -> i64 {
         host.saturating_add(self.offset_at(host)).saturating_add(self.phase(host).0)
     }
 
@@ -75,7 +77,7 @@ impl Skew {
 
     /// Time of the host at which a wait for `deadline` ends if it begins at `now`. It is in the
     /// past if the deadline has passed.
-    pub(crate) fn host_deadline(&self, deadline: i64, now: i64) -> i64 {
+    pub fn host_deadline(&self, deadline: i64, now: i64) -> i64 {
         let reached = |strobe: i64| {
             let steady = deadline.saturating_sub(strobe).saturating_sub(self.offset);
             self.base.saturating_add(self.host_duration(steady.saturating_sub(self.base)))
@@ -87,12 +89,12 @@ impl Skew {
     }
 
     /// Time that passes on the host while the node's clock advances by `duration`, rounded up.
-    pub(crate) fn host_duration(&self, duration: i64) -> i64 {
+    pub fn host_duration(&self, duration: i64) -> i64 {
         narrow(-(-i128::from(duration) * TRUE_RATE).div_euclid(self.rate()))
     }
 
     /// Inverse of [`Skew::host_duration`], also rounded up.
-    pub(crate) fn node_duration(&self, duration: i64) -> i64 {
+    pub fn node_duration(&self, duration: i64) -> i64 {
         narrow(-(-i128::from(duration) * self.rate()).div_euclid(TRUE_RATE))
     }
 

@@ -22,7 +22,8 @@ const PHDR: &[usize] = &[4, 4, 8, 8, 8, 8, 8, 8];
 const SYM: &[usize] = &[4, 1, 1, 2, 8, 8];
 const VERDEF_AND_VERDAUX: &[usize] = &[2, 2, 2, 2, 4, 4, 4, 4];
 
-pub(crate) fn build() -> Vec<u8> {
+/// Builds the image. The code begins with an entry point for each function, 8 bytes apart.
+pub fn build(code: &[u8; CODE_SIZE]) -> Vec<u8> {
     let mut image = vec![0; CODE as usize];
     let mut put = |at: u64, sizes: &[usize], values: &[u64]| {
         let mut at = at as usize;
@@ -67,6 +68,6 @@ pub(crate) fn build() -> Vec<u8> {
     put(VERSIONS, VERDEF_AND_VERDAUX, &[1, 1, 1, 1, 0x0dee_bfa1, 20, 28, library]);
     put(VERSIONS + 28, VERDEF_AND_VERDAUX, &[1, 0, 2, 1, 0x03ae_75f6, 20, 0, string("LINUX_2.6")]);
     image[STRINGS as usize..][..strings.len()].copy_from_slice(&strings);
-    image.extend_from_slice(&crate::sys::TRIBUNAL_STUB_CODE);
+    image.extend_from_slice(code);
     image
 }

@@ -5,7 +5,7 @@ pub(crate) mod vdso;
 
 /// Address of the stub's page. It is fixed, so that the tracer need not follow address spaces.
 /// Sanitizers leave this range to the program.
-pub(crate) const START: u64 = 0x7e90_0000_0000;
+pub const START: u64 = 0x7e90_0000_0000;
 /// Address of the pointer to the kernel's `clock_gettime`.
 pub(crate) const REAL_GETTIME: u64 = START + 0x700;
 /// Address of the pointer to the kernel's `getcpu`.
@@ -21,4 +21,5 @@ pub(crate) const BUFFERS: u64 = START + 0x2000;
 pub(crate) const BUFFER_SIZE: u64 = 32;
 /// End of the buffers, which suffice for 32,768 threads.
 pub(crate) const END: u64 = BUFFERS + 32_768 * BUFFER_SIZE;
-pub(crate) const CODE_SIZE: usize = 0x200;
+/// Size of the machine code in bytes.
+pub const CODE_SIZE: usize = 0x200;

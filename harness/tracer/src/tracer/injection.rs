@@ -106,7 +106,7 @@ impl Injection {
                 Some((Step::Reserve, libc::SYS_mmap, arguments))
             }
             (Step::Reserve, Some(START)) => {
-                tracee.write_bytes(START, &stub::image::build())?;
+                tracee.write_bytes(START, &stub::image::build(&sys::TRIBUNAL_STUB_CODE))?;
                 tracee.write(stub::REAL_GETTIME, &[self.real_vdso + vdso.gettime])?;
                 tracee.write(stub::REAL_GETCPU, &[self.real_vdso + vdso.getcpu])?;
                 tracee.write(stub::REAL_VDSO, &[self.real_vdso])?;

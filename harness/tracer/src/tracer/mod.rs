@@ -7,6 +7,7 @@ mod buffers;
 mod calls;
 mod elsewhere;
 mod filter;
+pub(crate) mod follower;
 mod injection;
 mod interruptions;
 mod mappings;

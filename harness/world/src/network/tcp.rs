@@ -92,6 +92,10 @@ impl Socket {
                 self.establish(effects);
                 self.on_acknowledgement(effects, &segment);
                 self.signal(effects, Kind::Ack, echo);
+                // Linux honours a `shutdown` before `connect` only if both ends have dialled.
+                if self.shutdown.write && segment.connection.acceptor.is_none() {
+                    self.send_fin(effects);
+                }
             }
             (State::SynReceived, _) => self.signal(effects, Kind::SynAck, echo),
             // A peer that has forgotten the connection answers this with a reset.

@@ -89,7 +89,7 @@ impl Socket {
         }
     }
 
-    fn send_fin(&mut self, effects: &mut Effects) {
+    pub(super) fn send_fin(&mut self, effects: &mut Effects) {
         self.state = match self.state {
             State::Established => State::FinWait1,
             State::CloseWait => State::LastAck,

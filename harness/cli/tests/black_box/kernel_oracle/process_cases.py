@@ -1,0 +1,207 @@
+"""Prints what signals, timers, locks, pipes and children do. No line depends on speed."""
+
+import ctypes
+import errno
+import fcntl
+import multiprocessing
+import os
+import select
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Callable
+
+LIBC = ctypes.CDLL(None, use_errno=True)
+
+
+def case(function: Callable[[], object]) -> None:
+    print(function.__name__, function(), flush=True)
+
+
+def child(function: Callable[[], object]) -> int:
+    pid = os.fork()
+    if pid == 0:
+        function()
+        os._exit(0)
+    return pid
+
+
+def status(pid: int) -> int:
+    return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+
+
+def named(result: int) -> object:
+    return result if result >= 0 else errno.errorcode[ctypes.get_errno()]
+
+
+def signal_set(number: int) -> bytes:
+    return (1 << number - 1).to_bytes(128, "little")
+
+
+def python(code: str) -> subprocess.CompletedProcess[bytes]:
+    return subprocess.run([sys.executable, "-Sc", code], capture_output=True, check=False)
+
+
+@case
+def a_signal_interrupts_or_restarts_a_read() -> object:
+    results = []
+    for interrupts in (True, False):
+        reader, writer = os.pipe()
+        os.set_blocking(writer, False)
+        signal.set_wakeup_fd(-1 if interrupts else writer)
+        signal.signal(signal.SIGALRM, lambda *_: None)
+        signal.siginterrupt(signal.SIGALRM, interrupts)
+        signal.setitimer(signal.ITIMER_REAL, 0.01, 0.01)
+        results.append(named(LIBC.read(reader, ctypes.create_string_buffer(1), 1)))
+        signal.setitimer(signal.ITIMER_REAL, 0)
+    signal.set_wakeup_fd(-1)
+    return results
+
+
+@case
+def ppoll_unblocks_a_signal_only_while_it_waits() -> object:
+    seen = []
+    signal.signal(signal.SIGUSR1, lambda number, _: seen.append(number))
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+    os.kill(os.getpid(), signal.SIGUSR1)
+    result = named(LIBC.ppoll(None, 0, None, bytes(128)))
+    return result, signal.pthread_sigmask(signal.SIG_SETMASK, []), seen
+
+
+@case
+def a_signalfd_reports_a_child_through_two_epolls() -> object:
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCHLD])
+    file = LIBC.signalfd(-1, signal_set(signal.SIGCHLD), 0)
+    inner, outer = select.epoll(), select.epoll()
+    inner.register(file, select.EPOLLIN)
+    outer.register(inner, select.EPOLLIN)
+    before, pid = outer.poll(0), child(lambda: os._exit(3))
+    seen = before, len(outer.poll()), os.read(file, 128)[0], outer.poll(0), status(pid)
+    signal.pthread_sigmask(signal.SIG_SETMASK, [])
+    return seen
+
+
+@case
+def a_copy_of_a_timerfd_expires_once() -> object:
+    first = LIBC.timerfd_create(time.CLOCK_MONOTONIC, 0)
+    began, copy = time.monotonic(), os.dup(first)
+    LIBC.timerfd_settime(first, 0, struct.pack("4q", 0, 0, 0, 10**7), None)
+    os.close(first)
+    return os.read(copy, 8), time.monotonic() - began >= 0.01, select.select([copy], [], [], 0)
+
+
+@case
+def a_posix_timer_sends_its_signal() -> object:
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])
+    timer = ctypes.c_void_p()
+    LIBC.timer_create(time.CLOCK_REALTIME, None, ctypes.byref(timer))
+    LIBC.timer_settime(timer, 0, struct.pack("4q", 0, 0, 0, 10**6), None)
+    code = signal.sigwaitinfo([signal.SIGALRM]).si_code
+    return code, [named(LIBC.timer_delete(timer)) for _ in range(2)]
+
+
+@case
+def a_long_write_to_a_pipe_is_whole() -> object:
+    reader, writer = os.pipe()
+    parts = [bytes([it]) * 100_001 for it in range(3)]
+    pid = child(lambda: os._exit(os.writev(writer, parts) % 256))
+    os.close(writer)
+    with open(reader, "rb") as file:
+        return file.read() == b"".join(parts), status(pid)
+
+
+@case
+def a_lock_is_free_after_the_kill_of_its_holder() -> object:
+    reader, writer = os.pipe()
+    with tempfile.TemporaryFile() as file:
+
+        def hold() -> None:
+            fcntl.lockf(file, fcntl.LOCK_EX)
+            os.write(writer, b"!")
+            signal.pause()
+
+        pid = child(hold)
+        os.read(reader, 1)
+        killer = threading.Timer(0.01, os.kill, (pid, signal.SIGKILL))
+        killer.start()
+        fcntl.lockf(file, fcntl.LOCK_EX)
+        killer.join()
+        return status(pid)
+
+
+@case
+def semaphores_wake_another_process() -> object:
+    posix, system_v = multiprocessing.Semaphore(0), LIBC.semget(0, 1, 0o600)
+    pid = child(lambda: posix.acquire() and LIBC.semop(system_v, struct.pack("3h", 0, 1, 0), 1))
+    take = struct.pack("3h", 0, -1, 0)
+    early = named(LIBC.semtimedop(system_v, take, 1, struct.pack("2q", 0, 10**7)))
+    posix.release()
+    return early, LIBC.semop(system_v, take, 1), status(pid), LIBC.semctl(system_v, 0, 0)
+
+
+@case
+def both_ends_of_a_fifo_meet() -> object:
+    with tempfile.TemporaryDirectory() as folder:
+        script = "mkfifo f; echo one > f & cat f; wait; cat f & echo two > f; wait"
+        return subprocess.check_output(["sh", "-c", script], cwd=folder)
+
+
+@case
+def a_sent_socket_stays_open() -> object:
+    one, other = socket.socketpair()
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        address = server.getsockname()
+        socket.send_fds(one, [b"!"], [server.fileno()])
+    socket.create_connection(address).sendall(b"hello")
+    return socket.socket(fileno=socket.recv_fds(other, 1, 1)[1][0]).accept()[0].recv(9)
+
+
+@case
+def a_second_thread_can_exec() -> object:
+    start = "_thread.start_new_thread(os.execlp, ('echo', 'echo', 'hi'))"
+    return python(f"import os,_thread,signal; {start}; signal.pause()").stdout
+
+
+@case
+def a_thread_outlives_the_main_thread() -> object:
+    start = "threading.Timer(0.01, os._exit, [7]).start(); ctypes.CDLL(None).syscall(60, 0)"
+    return python(f"import ctypes,os,threading; {start}").returncode
+
+
+@case
+def a_fault_reaches_its_handler_after_rdtsc_under_a_mask() -> object:
+    ended = python("""if True:
+        import ctypes, faulthandler, mmap, signal
+        faulthandler.enable()
+        code = mmap.mmap(-1, 4096, prot=7)
+        code.write(bytes.fromhex("0f31c3"))
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGSEGV])
+        ctypes.CFUNCTYPE(None)(ctypes.addressof(ctypes.c_char.from_buffer(code)))()
+        signal.pthread_sigmask(signal.SIG_SETMASK, [])
+        ctypes.string_at(0)""")
+    return ended.returncode, b"Segmentation fault" in ended.stderr
+
+
+@case
+def a_spin_lock_lets_its_holder_run() -> object:
+    lock = ctypes.byref(ctypes.c_int())
+    LIBC.pthread_spin_init(lock, 0)
+    LIBC.pthread_spin_lock(lock)
+    threading.Timer(0.01, LIBC.pthread_spin_unlock, [lock]).start()
+    return LIBC.pthread_spin_lock(lock)
+
+
+@case
+def file_times_follow_the_clock() -> object:
+    with tempfile.NamedTemporaryFile(buffering=0) as file:
+        os.utime(file.name, (5, 7))
+        old, began = os.stat(file.name), time.time()
+        file.write(b"new")
+        new = os.stat(file.name).st_mtime
+        is_stable = new == os.fstat(file.fileno()).st_mtime
+        return old.st_atime, old.st_mtime, began - 1 < new <= time.time(), is_stable

@@ -1,0 +1,34 @@
+//! Unmodified programs in virtual time. `docs/design/virtual-world.md` has the rules.
+//!
+//! A *world* is a tree of processes in namespaces of its own. Its *supervisor* traces them, lets
+//! one thread run at a time, and answers every system call whose result would depend on real time
+//! or on chance. The first process is the run's controller, which starts the nodes and the clients.
+//!
+//! The runner uses this crate. Its items may change in any release.
+
+#![deny(unsafe_code)]
+// Other processors can only refuse a world.
+#![cfg_attr(not(target_arch = "x86_64"), allow(dead_code))]
+
+mod controller;
+mod ending;
+mod ids;
+mod isolation;
+mod layout;
+mod network;
+mod outside;
+mod protocol;
+#[cfg(target_arch = "x86_64")]
+mod supervisor;
+#[expect(unsafe_code, reason = "nix has no safe form of these calls")]
+mod sys;
+mod trace;
+
+pub use controller::{VirtualHost, VirtualOptions, virtual_cluster};
+pub use ending::{Ending, Gap, GapKind};
+pub use ids::{HostId, Member};
+pub use isolation::{WORLD_COMMAND, run_world};
+pub use layout::{RUN_FOLDER, RUN_ID};
+pub use outside::{INSIDE_COMMAND, base_environment, probe, run_inside};
+pub use outside::{Interrupter, RunningWorld, WorldOptions};
+pub use trace::Divergence;

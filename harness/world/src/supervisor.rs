@@ -1,0 +1,162 @@
+//! Supervisor of a world.
+//!
+//! `scheduler` chooses a thread, and `turn` runs it from one system call to the next. `calls` has
+//! the table of these calls and a file for each family. The other files keep the state on which
+//! the calls work.
+
+pub(crate) mod call;
+mod calls;
+pub(crate) mod clock_page;
+mod clocks;
+mod epoll;
+mod exec;
+mod files;
+mod first_process;
+mod instructions;
+mod loops;
+mod machines;
+pub(crate) mod memory;
+mod proc_files;
+mod processes;
+mod requests;
+mod scheduler;
+mod signals;
+mod stops;
+mod threads;
+mod timers;
+mod timing;
+mod turn;
+mod waiting;
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fs::File;
+use std::io;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use nix::unistd::Pid;
+use tribunal_history::Seed;
+
+use crate::ids::Time;
+use crate::network::Network;
+use crate::sys::own_signals;
+use crate::trace::Trace;
+use crate::{Ending, Gap, GapKind, HostId};
+
+/// Number of different gaps that are named. The others are counted together.
+const GAPS_MAX: usize = 100;
+
+/// First process and limits of a world.
+pub(crate) struct Setup {
+    pub(crate) seed: Seed,
+    pub(crate) program: PathBuf,
+    pub(crate) args: Vec<OsString>,
+    pub(crate) env: Vec<(OsString, OsString)>,
+    /// Whether the first process is Tribunal's controller. Its calls then take no time, draw
+    /// nothing from the seed and stay out of the trace, so that watching a run does not change it.
+    pub(crate) is_controller: bool,
+    pub(crate) time_limit: Time,
+    pub(crate) real_limit: Duration,
+    /// File to create, which every program must be able to map as code.
+    pub(crate) clock_file: PathBuf,
+    /// One path on each file system that belongs to the world.
+    pub(crate) own_folders: Vec<PathBuf>,
+    pub(crate) trace: Option<File>,
+    /// Trace of an earlier run to compare with.
+    pub(crate) expected: Option<File>,
+}
+
+/// State of a world.
+pub(crate) struct World {
+    now: Time,
+    seed: Seed,
+    timing: timing::Timing,
+    scheduler: scheduler::Scheduler,
+    first: Pid,
+    has_controller: bool,
+    threads: BTreeMap<Pid, Box<threads::Thread>>,
+    processes: BTreeMap<Pid, processes::Process>,
+    censuses: BTreeMap<HostId, processes::Census>,
+    clocks: clocks::Clocks,
+    page: clock_page::ClockPage,
+    timers: timers::Timers,
+    futexes: calls::Futexes,
+    files: files::Files,
+    file_status: calls::FileStatus,
+    network: Network,
+    machines: machines::Machines,
+    processor: instructions::Processor,
+    trace: Trace,
+    real_limit: Duration,
+    ending: Ending,
+}
+
+/// Runs a world until its first process ends. The caller has one thread, and is the first process
+/// of a pid namespace whose `/proc` is mounted.
+pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
+    let page = clock_page::ClockPage::create(&setup.clock_file)?;
+    let first = first_process::start(&setup)?;
+    let _ticks = own_signals::listen()?;
+    let mut world = World {
+        now: 0,
+        seed: setup.seed,
+        timing: timing::Timing::draw(setup.seed.child("timing")),
+        scheduler: scheduler::Scheduler::new(setup.seed.child("scheduler")),
+        first,
+        has_controller: setup.is_controller,
+        threads: BTreeMap::new(),
+        processes: BTreeMap::new(),
+        censuses: BTreeMap::new(),
+        clocks: clocks::Clocks::default(),
+        page,
+        timers: timers::Timers::default(),
+        futexes: calls::Futexes::default(),
+        files: files::Files::new()?,
+        file_status: calls::FileStatus::new(&setup.own_folders)?,
+        network: Network::new(setup.seed.child("network")),
+        machines: machines::Machines::default(),
+        processor: instructions::Processor::default(),
+        trace: Trace::new(setup.trace, setup.expected, calls::name_of),
+        real_limit: setup.real_limit,
+        ending: Ending::default(),
+    };
+    world.adopt_first()?;
+    world.run(setup.time_limit);
+    world.finish()
+}
+
+impl World {
+    /// Notes something that the world does not model.
+    fn gap(&mut self, host: HostId, kind: GapKind, what: impl Into<String>) {
+        let (gaps, mut what) = (&mut self.ending.gaps, what.into());
+        if gaps.len() >= GAPS_MAX && gaps.iter().all(|it| it.what != what) {
+            what = "further things".to_owned();
+        }
+        match gaps.iter_mut().find(|it| (it.host, it.kind, &it.what) == (host, kind, &what)) {
+            Some(gap) => gap.count += 1,
+            None => gaps.push(Gap { host, kind, what, count: 1 }),
+        }
+    }
+
+    /// Gives up after the current turn.
+    fn fail(&mut self, reason: impl Into<String>) {
+        self.ending.failure.get_or_insert(reason.into());
+    }
+
+    fn finish(mut self) -> io::Result<Ending> {
+        let ending = std::mem::take(&mut self.ending);
+        while let Some((&process, _)) = self.processes.last_key_value() {
+            self.kill_process(process);
+        }
+        self.trace.finish()?;
+        Ok(Ending {
+            calls: self.trace.calls,
+            digest: self.trace.digest,
+            divergence: self.trace.divergence,
+            virtual_ns: self.now,
+            timing: self.timing.to_string(),
+            ..ending
+        })
+    }
+}

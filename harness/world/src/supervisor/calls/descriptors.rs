@@ -1,0 +1,115 @@
+//! Calls that create, copy and close descriptors.
+
+use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, OFlag, fcntl};
+use nix::sys::socket::{getsockopt, sockopt};
+use nix::sys::time::TimeValLike;
+
+use crate::GapKind;
+use crate::supervisor::World;
+use crate::supervisor::call::{Call, Handled, Outcome};
+use crate::supervisor::files::Kind;
+use crate::supervisor::waiting::OnSignal;
+
+impl World {
+    pub(super) fn close(&mut self, call: &Call) -> Handled {
+        self.set_descriptor(call.process, call.int(0), None);
+        Ok(Outcome::Pass)
+    }
+
+    pub(super) fn close_range(&mut self, call: &Call) -> Handled {
+        if call.args[2] as u32 & !libc::CLOSE_RANGE_UNSHARE == 0 {
+            let range = call.args[0] as u32..=call.args[1] as u32;
+            let known = self.process(call.process).descriptors.keys().copied();
+            for fd in known.filter(|it| range.contains(&(*it as u32))).collect::<Vec<_>>() {
+                self.set_descriptor(call.process, fd, None);
+            }
+        }
+        Ok(Outcome::Pass)
+    }
+
+    pub(super) fn dup(&mut self, call: &Call) -> Handled {
+        let fd = self.execute_unchanged(call)?;
+        self.set_descriptor(call.process, fd as i32, self.known_file(call, call.int(0)));
+        Ok(Outcome::Return(fd))
+    }
+
+    pub(super) fn fcntl(&mut self, call: &Call) -> Handled {
+        match call.int(1) {
+            libc::F_DUPFD | libc::F_DUPFD_CLOEXEC => return self.dup(call),
+            libc::F_SETLKW => return self.lock_with(call, libc::F_SETLK),
+            libc::F_OFD_SETLKW => return self.lock_with(call, libc::F_OFD_SETLK),
+            libc::F_SETFL if call.int(2) & libc::O_ASYNC != 0 => {
+                self.gap(call.host, GapKind::Inexact, "O_ASYNC, whose signals end no wait");
+            }
+            _ => {}
+        }
+        Ok(Outcome::Pass)
+    }
+
+    pub(super) fn new_socket(&mut self, call: &Call) -> Handled {
+        match call.int(0) {
+            libc::AF_INET | libc::AF_INET6 => self.create_socket(call),
+            libc::AF_UNIX | libc::AF_NETLINK => Ok(Outcome::Pass),
+            family => {
+                self.gap(call.host, GapKind::Refused, format!("a socket of family {family}"));
+                Err(Errno::EAFNOSUPPORT)
+            }
+        }
+    }
+
+    /// Call whose first argument may be an emulated socket or a real file.
+    pub(super) fn use_socket(&mut self, call: &Call) -> Handled {
+        if let Some(socket) = self.socket_of(call, call.int(0)) {
+            return self.socket_call(call, socket);
+        }
+        let events = match call.number {
+            libc::SYS_accept | libc::SYS_accept4 => Some(libc::POLLIN),
+            libc::SYS_sendfile => Some(libc::POLLOUT),
+            // No event tells that a listener has room again.
+            libc::SYS_connect => None,
+            _ => return Ok(Outcome::Pass),
+        };
+        if !self.is_blocking(call, call.int(0)) {
+            return Ok(Outcome::Pass);
+        }
+        match (self.execute_without_waiting(call, call.number, &call.args), events) {
+            (Err(Errno::EAGAIN), Some(events)) => self.wait_for_stream(call, events),
+            (Err(Errno::EAGAIN), None) => self.try_later(call, OnSignal::Restart),
+            (result, _) => result.map(Outcome::Return),
+        }
+    }
+
+    /// Executes a call while its first argument is non-blocking. No other thread can see that.
+    pub(super) fn execute_without_waiting(
+        &mut self,
+        call: &Call,
+        number: i64,
+        args: &[u64],
+    ) -> Result<i64, Errno> {
+        let copy = self.copy_descriptor(call, call.int(0))?;
+        let flags = OFlag::from_bits_retain(fcntl(&copy, FcntlArg::F_GETFL)?);
+        fcntl(&copy, FcntlArg::F_SETFL(flags | OFlag::O_NONBLOCK))?;
+        let result = self.execute(call, number, args);
+        fcntl(&copy, FcntlArg::F_SETFL(flags))?;
+        result
+    }
+
+    /// Waits for the real file in the first argument, with its timeout if it is a socket.
+    pub(super) fn wait_for_stream(&mut self, call: &Call, events: i16) -> Handled {
+        let file = self.file_of(call, call.int(0))?;
+        let file = self.file(file);
+        if call.is_first && matches!(file.kind, Kind::Stream { is_socket: true }) {
+            let timeout = match events {
+                libc::POLLIN => getsockopt(file.copy()?, sockopt::ReceiveTimeout)?,
+                _ => getsockopt(file.copy()?, sockopt::SendTimeout)?,
+            };
+            let is_limited = (0..i64::from(i32::MAX)).contains(&timeout.tv_sec());
+            self.set_timeout(
+                call,
+                is_limited.then(|| timeout.num_nanoseconds()).filter(|it| *it > 0),
+            );
+        }
+        self.wait_for(call, call.int(0), events)
+    }
+}

@@ -1,0 +1,68 @@
+//! Locks of files, and System V semaphores and queues. The kernel keeps them, and a waiting thread
+//! tries its call again and again without waiting.
+
+use nix::errno::Errno;
+
+use crate::supervisor::World;
+use crate::supervisor::call::{Call, Handled, Outcome};
+use crate::supervisor::waiting::OnSignal;
+
+/// Offset of the byte of a `sembuf` that holds `IPC_NOWAIT`, and its bit there.
+const NOWAIT: (usize, u8) = (5, (libc::IPC_NOWAIT >> 8) as u8);
+/// Linux's default limit of the operations in one `semop`.
+const OPERATIONS_MAX: u32 = 500;
+
+impl World {
+    pub(super) fn flock(&mut self, call: &Call) -> Handled {
+        match call.int(1) & libc::LOCK_NB {
+            0 => self.lock_with(call, call.int(1) | libc::LOCK_NB),
+            _ => Ok(Outcome::Pass),
+        }
+    }
+
+    /// Takes a lock by a command that does not wait.
+    pub(super) fn lock_with(&mut self, call: &Call, command: i32) -> Handled {
+        match self.execute(call, call.number, &call.args_with(1, command as u64)) {
+            Err(Errno::EAGAIN) => self.try_later(call, OnSignal::Restart),
+            result => result.map(Outcome::Return),
+        }
+    }
+
+    pub(super) fn use_ipc(&mut self, call: &Call) -> Handled {
+        let flags = match call.number {
+            libc::SYS_msgsnd => 3,
+            libc::SYS_msgrcv => 4,
+            _ => return self.semop(call),
+        };
+        let args = call.args_with(flags, call.args[flags] | libc::IPC_NOWAIT as u64);
+        match self.execute(call, call.number, &args) {
+            Err(Errno::EAGAIN | Errno::ENOMSG) if args != call.args => {
+                self.try_later(call, OnSignal::Fail)
+            }
+            result => result.map(Outcome::Return),
+        }
+    }
+
+    fn semop(&mut self, call: &Call) -> Handled {
+        if call.number == libc::SYS_semtimedop {
+            self.set_timeout(call, call.memory.timeout(call.args[3])?);
+        }
+        let count = Some(call.args[2] as u32).filter(|it| *it <= OPERATIONS_MAX);
+        let size = count.ok_or(Errno::E2BIG)? as usize * size_of::<libc::sembuf>();
+        let wanted = call.memory.bytes(call.args[1], size)?;
+        let mut hurried = wanted.clone();
+        hurried.chunks_mut(size_of::<libc::sembuf>()).for_each(|it| it[NOWAIT.0] |= NOWAIT.1);
+        let at = crate::supervisor::stops::scratch(&self.thread(call.thread).registers, size);
+        // Go's stacks are small, so this memory may belong to another goroutine.
+        let saved = call.memory.bytes(at, size)?;
+        call.memory.write_bytes(at, &hurried)?;
+        let result = self.execute(call, libc::SYS_semop, &call.args_with(1, at));
+        call.memory.write_bytes(at, &saved)?;
+        match result {
+            Err(Errno::EAGAIN) if hurried != wanted && !self.is_due(call) => {
+                self.try_later(call, OnSignal::Fail)
+            }
+            result => result.map(Outcome::Return),
+        }
+    }
+}

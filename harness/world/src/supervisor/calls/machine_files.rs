@@ -1,0 +1,147 @@
+//! Texts for the files of `/proc` and `/sys` whose real contents differ between runs.
+
+use std::fs;
+
+use nix::unistd::Pid;
+use tribunal_history::Random;
+use tribunal_tracer::Clock;
+
+use super::machine::MEMORY;
+use super::time::CLOCK_TICK;
+use crate::ids::SECOND;
+use crate::supervisor::World;
+use crate::supervisor::call::Call;
+use crate::supervisor::clocks::origin;
+
+/// Pages that every process seems to have mapped, and to have in memory.
+const PAGES: (u64, u64) = (65_536, 8_192);
+
+impl World {
+    /// Text to show for a file; `None` if the program may read the real one.
+    pub(in crate::supervisor) fn machine_file(
+        &mut self,
+        call: &Call,
+        path: &str,
+    ) -> Option<String> {
+        if let Some(name) = path.strip_prefix("/sys/") {
+            return device_file(name, path);
+        }
+        let uptime = self.node_time(call.host, Clock::Monotonic) / SECOND;
+        let booted = (origin(Clock::Wall) - origin(Clock::Monotonic)) / SECOND;
+        Some(match path.strip_prefix("/proc/")? {
+            "stat" => {
+                let times = format!("1 0 1 {uptime}00 0 0 0 0 0 0");
+                format!("cpu  {times}\ncpu0 {times}\nctxt 1\nbtime {booted}\nprocesses 1\n")
+            }
+            "uptime" => format!("{uptime}.00 {uptime}.00\n"),
+            "loadavg" => "0.00 0.00 0.00 1/1 1\n".to_owned(),
+            "meminfo" => replace_fields(&read(path)?, |name| match name {
+                "MemTotal" | "CommitLimit" => Some(format!("{} kB", MEMORY >> 10)),
+                "MemFree" | "MemAvailable" => Some(format!("{} kB", MEMORY >> 11)),
+                _ => (!name.starts_with("Huge")).then(|| "0 kB".to_owned()),
+            }),
+            "cpuinfo" => {
+                let speed =
+                    |name: &str| matches!(name, "cpu MHz" | "bogomips").then(|| "2000.00".into());
+                replace_fields(read(path)?.split("\n\n").next()?, speed) + "\n"
+            }
+            "diskstats" | "locks" | "cgroups" => String::new(),
+            "vmstat" | "interrupts" | "softirqs" | "schedstat" | "zoneinfo" | "sys/fs/file-nr"
+            | "pressure/cpu" | "pressure/io" | "pressure/memory" => without_counts(&read(path)?),
+            "sys/kernel/hostname" => format!("{}\n", call.host),
+            "sys/kernel/random/uuid" => uuid(&mut self.process(call.process).random),
+            "sys/kernel/random/boot_id" => {
+                let host = self.seed.child_at("host", call.host.0.into());
+                uuid(&mut host.child_at("boot", self.census(call.host).boots).random())
+            }
+            _ => return self.process_file(path),
+        })
+    }
+
+    fn process_file(&mut self, path: &str) -> Option<String> {
+        let mut parts = path.rsplit('/');
+        let (name, id) = (parts.next()?, Pid::from_raw(parts.next()?.parse().ok()?));
+        let process = self.threads.get(&id).map(|it| &self.processes[&it.process]);
+        // In truth each is stopped by the supervisor.
+        let state = process
+            .map(|it| if it.is_paused || it.is_stopped { "T (stopped)" } else { "S (sleeping)" });
+        let started = (origin(Clock::Monotonic) + process.map_or(0, |it| it.started)) / CLOCK_TICK;
+        let (mapped, resident) = PAGES;
+        Some(match name {
+            "stat" => {
+                let text = read(path)?;
+                let (name, fields) = text.trim_end().rsplit_once(") ")?;
+                // The numbers are those of the manual page proc_pid_stat(5).
+                let fields = (3..).zip(fields.split(' ')).map(|(number, real)| match number {
+                    3 => state.map_or(real, |it| &it[..1]).to_owned(),
+                    4..=6 | 20 | 25..=28 | 38 | 45.. if id.as_raw() != 1 => real.to_owned(),
+                    22 => started.to_string(),
+                    23 => (mapped << 12).to_string(),
+                    24 => resident.to_string(),
+                    _ => "0".to_owned(),
+                });
+                format!("{name}) {}\n", fields.collect::<Vec<_>>().join(" "))
+            }
+            "statm" => format!("{mapped} {resident} 0 0 0 {resident} 0\n"),
+            "status" => replace_fields(&read(path)?, |name| match name {
+                "State" => state.map(str::to_owned),
+                "VmPeak" | "VmSize" => Some(format!("{} kB", mapped * 4)),
+                "VmHWM" | "VmRSS" | "RssAnon" => Some(format!("{} kB", resident * 4)),
+                "Cpus_allowed" => Some("1".to_owned()),
+                "SigQ" => Some("0/1024".to_owned()),
+                "TracerPid" | "Cpus_allowed_list" | "FDSize" => Some("0".to_owned()),
+                _ if name.ends_with("ctxt_switches") => Some("0".to_owned()),
+                _ => (name.starts_with("Vm") || name.starts_with("Rss")).then(|| "0 kB".to_owned()),
+            }),
+            "io" | "sched" | "schedstat" | "oom_score" => without_counts(&read(path)?),
+            "smaps" | "smaps_rollup" | "numa_maps" => String::new(),
+            "cgroup" => "0::/\n".to_owned(),
+            "mounts" => "world / tmpfs rw 0 0\n".to_owned(),
+            "mountinfo" => "1 1 0:1 / / rw - tmpfs world rw\n".to_owned(),
+            _ => return None,
+        })
+    }
+}
+
+fn device_file(name: &str, path: &str) -> Option<String> {
+    let processors = name.strip_prefix("devices/system/cpu/");
+    if matches!(processors, Some("online" | "possible" | "present")) {
+        return Some("0\n".to_owned());
+    }
+    let counters = ["stat", ".current", ".pressure", ".events", "usage", "usage_in_bytes", "_freq"];
+    counters
+        .iter()
+        .find(|it| name.ends_with(**it))
+        .and_then(|_| read(path))
+        .map(|it| without_counts(&it))
+}
+
+fn read(path: &str) -> Option<String> {
+    Some(String::from_utf8_lossy(&fs::read(path).ok()?).into_owned())
+}
+
+/// Replaces values in lines of the form `name: value`.
+fn replace_fields(text: &str, value_of: impl Fn(&str) -> Option<String>) -> String {
+    let replaced = |line: &str| {
+        let (name, _) = line.split_once(':')?;
+        Some(format!("{name}:\t{}\n", value_of(name.trim())?))
+    };
+    text.lines().map(|line| replaced(line).unwrap_or_else(|| format!("{line}\n"))).collect()
+}
+
+/// Replaces each number by 0.
+fn without_counts(text: &str) -> String {
+    let word = |word: &str| match word.split_once('=') {
+        Some((name, _)) => format!("{name}=0"),
+        None if word.parse::<f64>().is_ok() => "0".to_owned(),
+        None => word.to_owned(),
+    };
+    text.lines()
+        .map(|it| it.split_whitespace().map(word).collect::<Vec<_>>().join(" ") + "\n")
+        .collect()
+}
+
+fn uuid(random: &mut Random) -> String {
+    let [a, b, c, d, e] = [32, 16, 12, 12, 48].map(|bits| random.below(1 << bits));
+    format!("{a:08x}-{b:04x}-4{c:03x}-8{d:03x}-{e:012x}\n")
+}

@@ -1,0 +1,132 @@
+//! `exec`: each new program gets the world's vDSO and seeded random bytes.
+
+use std::os::unix::ffi::OsStrExt;
+
+use libc::user_regs_struct as Registers;
+use nix::errno::Errno;
+use nix::sys::ptrace::{self, AddressType};
+use nix::unistd::Pid;
+use tribunal_tracer::parts::START;
+
+use super::World;
+use super::call::{Call, Handled, Outcome};
+use super::clock_page::{PAGE, SYSCALL, VDSO};
+use super::memory::Memory;
+use super::stops::{Stop, result_of, scratch};
+use crate::HostId;
+use crate::sys::cpuid::ARCH_SET_CPUID;
+use crate::sys::tracing;
+
+/// Number of programs and libraries that a report lists.
+const PROGRAMS_MAX: usize = 4096;
+/// Code segment of 64-bit programs.
+const LONG_MODE: u64 = 0x33;
+
+impl World {
+    pub(super) fn exec(&mut self, call: &Call) -> Handled {
+        self.run_exec(call)?;
+        let id = call.process;
+        let was_controller = self.thread(call.thread).is_controller;
+        self.finish_call(call, Some(0));
+        // The only thread has the id of its process now.
+        for thread in self.process(id).threads.clone() {
+            self.remove_thread(thread);
+        }
+        self.forget_program(id);
+        let is_controller = id == self.first && self.has_controller;
+        let prepared = self.add_thread(id, id, is_controller).and_then(|()| self.equip_program(id));
+        match prepared {
+            Ok(()) => self.thread(id).may_have_signal = true,
+            Err(Errno::ENOEXEC) => self.fail(format!("{} is a 32-bit program", self.describe(id))),
+            Err(errno) => self.fail(format!("cannot give {} a clock: {errno}", self.describe(id))),
+        }
+        self.note_program(&format!("/proc/{id}/exe"));
+        if was_controller && call.host != HostId::CONTROLLER && self.ending.failure.is_none() {
+            let delay = self.timing.start_delay(&mut self.scheduler.random);
+            self.thread(id).is_ready = false;
+            self.set_alarm(id, Some(self.now + delay));
+        }
+        Ok(Outcome::Replaced)
+    }
+
+    /// Executes the call to its end. The kernel first waits until the other threads are reaped.
+    fn run_exec(&mut self, call: &Call) -> Result<(), Errno> {
+        self.thread(call.thread).has_executed = true;
+        ptrace::syscall(call.thread, None)?;
+        while self.may_go_on() {
+            let Ok(Some((id, status))) = tracing::wait(None, 0) else { continue };
+            match Stop::of(status) {
+                Stop::Exec => return self.run_to_edge(id),
+                Stop::CallEdge if id == call.thread => return result_of(id).map(drop),
+                Stop::Ended(_) if id == call.thread => break,
+                Stop::CallEdge => self.return_from_kernel(id),
+                _ => tracing::resume(id, 0),
+            }
+        }
+        Err(Errno::ESRCH)
+    }
+
+    fn equip_program(&mut self, id: Pid) -> Result<(), Errno> {
+        let start = ptrace::getregs(id)?;
+        if start.cs != LONG_MODE {
+            return Err(Errno::ENOEXEC);
+        }
+        let entry = start.rip as AddressType;
+        let code = ptrace::read(id, entry)?;
+        ptrace::write(id, entry, u16::from_le_bytes(SYSCALL).into())?;
+        self.map_clock(id, start)?;
+        // Not every processor can trap `cpuid`. The second run shows whether that mattered.
+        let _ = self.inject(id, start, libc::SYS_arch_prctl, &[ARCH_SET_CPUID, 0]);
+        crate::sys::cpuid::trap();
+        ptrace::write(id, entry, code)?;
+        ptrace::setregs(id, start)?;
+        self.rewrite_auxiliary_vector(id, start.rsp)
+    }
+
+    fn map_clock(&mut self, id: Pid, start: Registers) -> Result<(), Errno> {
+        let path = [self.page.path.as_os_str().as_bytes(), b"\0"].concat();
+        let at = scratch(&start, path.len());
+        Memory(id).write_bytes(at, &path)?;
+        let mut inject = |number, args: &[u64]| self.inject(id, start, number, args);
+        let fd = inject(libc::SYS_open, &[at, libc::O_RDWR as u64])? as u64;
+        let flags = (libc::MAP_SHARED | libc::MAP_FIXED) as u64;
+        for (address, access) in [(START, libc::PROT_WRITE), (VDSO, libc::PROT_EXEC)] {
+            let access = (access | libc::PROT_READ) as u64;
+            inject(libc::SYS_mmap, &[address, PAGE, access, flags, fd, address - START])?;
+        }
+        inject(libc::SYS_close, &[fd]).map(drop)
+    }
+
+    /// The stack has the number of arguments, the arguments, the environment and the vector.
+    fn rewrite_auxiliary_vector(&mut self, id: Pid, stack: u64) -> Result<(), Errno> {
+        let memory = Memory(id);
+        let [arguments] = memory.words(stack)?;
+        let mut at = stack + 8 * (arguments + 2);
+        while memory.words(at)? != [0] {
+            at += 8;
+        }
+        for at in (at + 8..).step_by(16) {
+            match memory.words(at)? {
+                [libc::AT_NULL, _] => break,
+                [libc::AT_SYSINFO_EHDR, _] => memory.write_words(at + 8, &[VDSO])?,
+                [libc::AT_RANDOM, to] => memory.write_bytes(to, &self.random_bytes(id, 16))?,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// `mmap` of code.
+    pub(super) fn map_code(&mut self, call: &Call) -> Handled {
+        if call.int(3) & libc::MAP_ANONYMOUS == 0 {
+            self.note_program(&format!("/proc/{}/fd/{}", call.thread, call.int(4)));
+        }
+        Ok(Outcome::Pass)
+    }
+
+    fn note_program(&mut self, link: &str) {
+        if self.ending.programs.len() < PROGRAMS_MAX {
+            self.ending.programs.extend(std::fs::read_link(link));
+        }
+    }
+}

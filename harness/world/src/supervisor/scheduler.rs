@@ -1,0 +1,170 @@
+//! Choice of the next thread, and the jumps of time.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use nix::unistd::Pid;
+use tribunal_history::{Random, Seed};
+
+use super::World;
+use super::calls::name_of;
+use super::timers::TimerId;
+use crate::ids::{SECOND, Time};
+use crate::sys::own_signals;
+
+/// Number of threads that the message about a stuck world names.
+const NAMED_THREADS_MAX: usize = 8;
+
+/// Thing that waits for a time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Sleeper {
+    Timer(TimerId),
+    Thread(Pid),
+}
+
+pub(super) struct Scheduler {
+    pub(super) random: Random,
+    pub(super) agenda: BTreeSet<(Time, Sleeper)>,
+    /// Ready threads that run first, and in this order.
+    pub(super) urgent: VecDeque<Pid>,
+    /// Ready threads among which the seed chooses.
+    ready: Vec<Pid>,
+    /// Threads that wait in the kernel for the other end of a FIFO.
+    pub(super) in_kernel: Vec<Pid>,
+    /// Whether the running thread loses the processor after its current call.
+    pub(super) ends_turn: bool,
+    /// Time for which it then stands still, if any.
+    pub(super) rest: Option<Time>,
+}
+
+impl Scheduler {
+    pub(super) fn new(seed: Seed) -> Scheduler {
+        let (agenda, urgent, ready, in_kernel, ends_turn) = Default::default();
+        Scheduler { random: seed.random(), agenda, urgent, ready, in_kernel, ends_turn, rest: None }
+    }
+
+    fn choose(&mut self) -> Option<Pid> {
+        self.urgent.pop_front().or_else(|| match self.ready.len() {
+            0 | 1 => self.ready.pop(),
+            count => Some(self.ready.swap_remove(self.random.below(count as u64) as usize)),
+        })
+    }
+}
+
+impl World {
+    /// Runs threads until the first process ends or the world fails.
+    pub(super) fn run(&mut self, limit: Time) {
+        while self.ending.status.is_none() && self.may_go_on() {
+            if let Some(signal) = own_signals::take_interrupt() {
+                self.send_signal(self.first, signal);
+            }
+            self.catch_up();
+            self.collect_kernel_events();
+            self.collect_fifo_openers();
+            if self.now > limit {
+                return self.fail(format!("the run has not ended in {} virtual s", limit / SECOND));
+            } else if let Some(thread) = self.next_thread() {
+                self.take_turn(thread);
+            } else if let Some(next) = self.next_event().filter(|it| *it <= limit) {
+                self.now = self.now.max(next);
+            } else {
+                return self.fail(format!("the world is stuck: {}", self.describe_waits()));
+            }
+        }
+    }
+
+    /// Checks the limit of real time.
+    pub(super) fn may_go_on(&mut self) -> bool {
+        if own_signals::real_time() > self.real_limit {
+            let (real, reached) = (self.real_limit.as_secs(), self.now / SECOND);
+            self.fail(format!("the programs have needed {real} s for {reached} virtual s"));
+        }
+        self.ending.failure.is_none()
+    }
+
+    fn next_event(&self) -> Option<Time> {
+        let alarm = self.scheduler.agenda.first().map(|it| it.0);
+        alarm.into_iter().chain(self.network.next_event()).min()
+    }
+
+    /// Lets everything happen that is due.
+    pub(super) fn catch_up(&mut self) {
+        while let Some(&(_, sleeper)) = self.scheduler.agenda.first().filter(|it| it.0 <= self.now)
+        {
+            self.scheduler.agenda.pop_first();
+            match sleeper {
+                Sleeper::Timer(timer) => self.expire(timer),
+                Sleeper::Thread(thread) => {
+                    self.thread(thread).alarm = None;
+                    self.wake(thread);
+                }
+            }
+        }
+        self.network.advance(self.now);
+        for (socket, events) in self.network.take_changes() {
+            self.notify_socket(socket, events);
+        }
+    }
+
+    fn next_thread(&mut self) -> Option<Pid> {
+        loop {
+            let id = self.scheduler.choose()?;
+            let Some(thread) = self.threads.get_mut(&id) else { continue };
+            thread.is_queued = false;
+            if thread.is_ready && self.may_run(id) {
+                self.thread(id).is_ready = false;
+                return Some(id);
+            }
+        }
+    }
+
+    pub(super) fn may_run(&self, id: Pid) -> bool {
+        self.threads.get(&id).is_some_and(|thread| {
+            let process = &self.processes[&thread.process];
+            !(thread.is_held || thread.absence.is_some() || process.is_paused || process.is_stopped)
+        })
+    }
+
+    /// Makes a thread ready. If it waits in a call, the handler decides whether it goes on.
+    pub(super) fn wake(&mut self, id: Pid) {
+        let Some(thread) = self.threads.get_mut(&id) else { return };
+        thread.is_ready = true;
+        if std::mem::replace(&mut thread.is_queued, true) {
+            return;
+        }
+        if thread.is_controller {
+            self.scheduler.urgent.push_back(id);
+        } else {
+            self.scheduler.ready.push(id);
+        }
+    }
+
+    /// Replaces the time at which a thread is woken.
+    pub(super) fn set_alarm(&mut self, id: Pid, alarm: Option<Time>) {
+        let old = std::mem::replace(&mut self.thread(id).alarm, alarm);
+        if let Some(old) = old {
+            self.scheduler.agenda.remove(&(old, Sleeper::Thread(id)));
+        }
+        self.scheduler.agenda.extend(alarm.map(|it| (it, Sleeper::Thread(id))));
+    }
+
+    /// Keeps a thread from running until [`World::release`], even if its call has returned.
+    pub(super) fn hold(&mut self, id: Pid) {
+        if let Some(thread) = self.threads.get_mut(&id) {
+            thread.is_held = true;
+        }
+    }
+
+    pub(super) fn release(&mut self, id: Pid) {
+        if let Some(thread) = self.threads.get_mut(&id) {
+            thread.is_held = false;
+            self.wake(id);
+        }
+    }
+
+    fn describe_waits(&self) -> String {
+        let waits = self.threads.iter().take(NAMED_THREADS_MAX).map(|(id, thread)| {
+            format!("{} waits in {}", self.describe(*id), name_of(thread.registers.orig_rax as i64))
+        });
+        waits.collect::<Vec<_>>().join(", ")
+    }
+}

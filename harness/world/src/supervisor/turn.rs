@@ -1,0 +1,175 @@
+//! Turn of one thread: it runs until it waits, ends, or loses the processor at a call.
+
+use std::ops::ControlFlow::{self, Break, Continue};
+
+use nix::sys::ptrace;
+use nix::unistd::Pid;
+
+use super::World;
+use super::call::{Call, Outcome};
+use super::memory::Memory;
+use super::stops::Stop;
+use super::timing::READING_COST;
+use crate::ids::{MICROSECOND, MILLISECOND, Time};
+use crate::sys::tracing;
+use crate::trace::{Entry, mix};
+
+/// Result with which the kernel asks itself to restart an interrupted call.
+const ERESTARTSYS: i64 = -512;
+/// Number of a call that the kernel skips.
+pub(super) const NO_CALL: u64 = u64::MAX;
+/// Number of calls without a wait after which a thread rests between its turns. Otherwise a
+/// thread that polls would need minutes for each virtual second.
+const STREAK: u32 = 5_000;
+const REST_MAX: Time = 16 * MILLISECOND;
+
+impl World {
+    pub(super) fn take_turn(&mut self, id: Pid) {
+        let mut signal = 0;
+        (self.scheduler.ends_turn, self.scheduler.rest) = (false, None);
+        while self.ending.failure.is_none() {
+            let (host, call) = (self.thread(id).host, self.thread(id).call);
+            self.before_turn(host);
+            if call.is_some_and(|call| self.answer(&call).is_break()) {
+                return;
+            }
+            let flow = match self.run_to_stop(id, std::mem::take(&mut signal)) {
+                Stop::Call => self.begin_call(id),
+                Stop::Signal(libc::SIGSEGV) if self.emulate_instruction(id) => self.charge(id),
+                Stop::Signal(number) => {
+                    signal = number;
+                    Continue(())
+                }
+                Stop::Child { is_vfork } => return self.adopt_child(id, is_vfork),
+                Stop::Interrupt => return self.rest_in_loop(id),
+                Stop::JobControl => return self.stop_process_of(id),
+                Stop::Fifo => return self.leave_in_kernel(id),
+                Stop::Exiting | Stop::Ended(_) => return self.end_process_of(id),
+                Stop::CallEdge | Stop::Exec => Continue(()),
+                Stop::Lost => return,
+            };
+            if flow.is_break() {
+                return;
+            }
+        }
+    }
+
+    fn run_to_stop(&mut self, id: Pid, signal: i32) -> Stop {
+        let thread = self.thread(id);
+        let (host, cost) = (thread.host, if thread.is_controller { 0 } else { READING_COST });
+        self.show_clocks(host, cost);
+        tracing::resume(id, signal);
+        let stop = self.await_running(id);
+        let spent = self.count_readings(host, cost);
+        self.now += spent;
+        self.thread(id).busy += spent;
+        stop
+    }
+
+    fn begin_call(&mut self, id: Pid) -> ControlFlow<()> {
+        let Ok(registers) = ptrace::getregs(id) else { return Continue(()) };
+        let libc::user_regs_struct { rdi, rsi, rdx, r10, r8, r9, orig_rax, .. } = registers;
+        let thread = self.thread(id);
+        (thread.registers, thread.has_executed) = (registers, false);
+        thread.call = Some(Call {
+            thread: id,
+            process: thread.process,
+            host: thread.host,
+            number: orig_rax as i64,
+            args: [rdi, rsi, rdx, r10, r8, r9],
+            is_first: true,
+            memory: Memory(id),
+        });
+        if orig_rax as i64 != libc::SYS_sched_yield {
+            thread.yields = 0;
+        }
+        self.charge(id)
+    }
+
+    /// Lets the time of a call pass, and perhaps ends the turn.
+    fn charge(&mut self, id: Pid) -> ControlFlow<()> {
+        let cost = self.timing.call;
+        let thread = self.thread(id);
+        thread.streak = thread.streak.saturating_add(1);
+        let (streak, stall) = (thread.streak, thread.stall);
+        let rest = if thread.is_controller {
+            if !streak.is_multiple_of(STREAK) {
+                return Continue(());
+            }
+            MILLISECOND
+        } else {
+            thread.busy += cost;
+            self.now += cost;
+            if !self.scheduler.random.chance(1, self.timing.turn) {
+                return Continue(());
+            }
+            match streak / STREAK {
+                0 => stall,
+                level => ((16 * MICROSECOND) << level.min(16)).min(REST_MAX),
+            }
+        };
+        if rest == 0 {
+            self.wake(id);
+        } else {
+            self.set_alarm(id, Some(self.now + rest));
+        }
+        Break(())
+    }
+
+    /// Runs the handler of a call, and carries out its decision.
+    fn answer(&mut self, call: &Call) -> ControlFlow<()> {
+        let id = call.thread;
+        self.catch_up();
+        let mut handled = self.handle(call);
+        if handled == Ok(Outcome::Replaced) || !self.threads.contains_key(&id) {
+            return Break(());
+        }
+        if handled == Ok(Outcome::Pass) && self.thread(id).has_executed {
+            handled = self.execute(call, call.number, &call.args).map(Outcome::Return);
+        }
+        let result = match handled {
+            Ok(Outcome::Wait) => {
+                self.begin_wait(call);
+                return Break(());
+            }
+            Ok(Outcome::Return(value)) => Some(value),
+            Ok(Outcome::Restart) => {
+                // Only after a call can its number be set without executing it.
+                let _ = self.execute(call, libc::SYS_getpid, &[]);
+                Some(ERESTARTSYS)
+            }
+            Ok(Outcome::Pass | Outcome::Replaced) => None,
+            Err(errno) => Some(-(errno as i64)),
+        };
+        self.finish_call(call, result);
+        if let Some(result) = result {
+            let thread = self.thread(id);
+            let mut registers = libc::user_regs_struct { rax: result as u64, ..thread.registers };
+            if !thread.has_executed {
+                registers.orig_rax = NO_CALL;
+            }
+            // If the thread was killed, the next wait tells.
+            let _ = ptrace::setregs(id, registers);
+            if self.scheduler.ends_turn || !self.may_run(id) {
+                match self.scheduler.rest {
+                    Some(rest) => self.set_alarm(id, Some(self.now + rest)),
+                    None => self.wake(id),
+                }
+                return Break(());
+            }
+        }
+        Continue(())
+    }
+
+    pub(super) fn finish_call(&mut self, call: &Call, result: Option<i64>) {
+        self.end_wait(call.thread);
+        let thread = self.thread(call.thread);
+        thread.call = None;
+        if !thread.is_controller {
+            let place = mix(thread.registers.rip, thread.registers.rsp) as u32;
+            let (time, data) = (self.now, self.trace.take_data());
+            let (host, thread, number) = (call.host, call.thread.as_raw(), call.number as u16);
+            self.trace.add(Entry { time, host, thread, number, result, place, data });
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! Calls that start, resume and signal traced threads. `nix` rejects real-time signals.
+
+use libc::{c_long, syscall};
+use nix::Result;
+use nix::errno::Errno;
+use nix::unistd::{ForkResult, Pid};
+use tribunal_tracer::parts::{CODE_SIZE, MONOTONIC_IDS, START, WALL_IDS};
+
+use crate::supervisor::clock_page;
+
+const NONE: c_long = 0;
+
+/// Forks a process that has one thread. The child ends with status 127 if `child` returns.
+pub(crate) fn fork(child: impl FnOnce()) -> Result<Pid> {
+    // SAFETY: no other thread can hold a lock.
+    match unsafe { nix::unistd::fork() }? {
+        ForkResult::Parent { child } => Ok(child),
+        ForkResult::Child => {
+            child();
+            // SAFETY: there is no precondition.
+            unsafe { libc::_exit(127) }
+        }
+    }
+}
+
+/// Keeps the next program from inheriting ignored signals and descriptors above 2, fixes its
+/// addresses, and makes `rdtsc` raise SIGSEGV. The caller must not read a clock afterwards.
+pub(crate) fn prepare_exec() -> Result<()> {
+    // SAFETY: no handler is installed, no descriptor is closed yet, and the kernel only reads the
+    // default action.
+    Errno::result(unsafe {
+        for signal in 1..=64 {
+            syscall(libc::SYS_rt_sigaction, signal, [0_u64; 4].as_ptr(), NONE, 8_usize);
+        }
+        syscall(libc::SYS_close_range, 3, u32::MAX, libc::CLOSE_RANGE_CLOEXEC);
+        Errno::result(libc::personality(libc::ADDR_NO_RANDOMIZE as _))?;
+        libc::prctl(libc::PR_SET_TSC, c_long::from(libc::PR_TSC_SIGSEGV))
+    })
+    .map(drop)
+}
+
+/// Takes the next raw status of one thread, or of any.
+pub(crate) fn wait(thread: Option<Pid>, flags: i32) -> Result<Option<(Pid, i32)>> {
+    let (mut status, thread) = (0, thread.map_or(-1, Pid::as_raw));
+    // SAFETY: the kernel writes only `status`.
+    let id = unsafe { libc::waitpid(thread, &raw mut status, libc::__WALL | flags) };
+    Errno::result(id).map(|id| (id != 0).then_some((Pid::from_raw(id), status)))
+}
+
+/// Ends a stop, and delivers `signal` unless it is 0. Does nothing if the thread was killed.
+pub(crate) fn resume(thread: Pid, signal: i32) {
+    let (thread, signal) = (c_long::from(thread.as_raw()), c_long::from(signal));
+    // SAFETY: this request takes no pointers.
+    unsafe { syscall(libc::SYS_ptrace, libc::PTRACE_CONT as c_long, thread, NONE, signal) };
+}
+
+/// Replaces the blocked signals of a stopped thread, and returns the old ones.
+pub(crate) fn swap_signal_mask(thread: Pid, mask: u64) -> u64 {
+    const GET: c_long = 0x420a;
+    const SET: c_long = 0x420b;
+    let (thread, mut old) = (c_long::from(thread.as_raw()), 0_u64);
+    // SAFETY: the kernel accesses 8 bytes of each mask.
+    unsafe {
+        syscall(libc::SYS_ptrace, GET, thread, 8_usize, &raw mut old);
+        syscall(libc::SYS_ptrace, SET, thread, 8_usize, &raw const mask);
+    }
+    old
+}
+
+/// Sends a signal to a process or one of its threads, with the first words of its `siginfo_t`.
+pub(crate) fn signal(process: Pid, thread: Option<Pid>, signal: i32, info: Option<[u64; 4]>) {
+    let mut whole = [0_u64; 16];
+    whole[..4].copy_from_slice(&info.unwrap_or_default());
+    let (process, at) = (process.as_raw(), whole.as_ptr());
+    // SAFETY: the kernel only reads `whole`, which is as large as a `siginfo_t`.
+    unsafe {
+        match (thread.map(Pid::as_raw), info) {
+            (None, None) => syscall(libc::SYS_kill, process, signal),
+            (Some(id), None) => syscall(libc::SYS_tgkill, process, id, signal),
+            (None, Some(_)) => syscall(libc::SYS_rt_sigqueueinfo, process, signal, at),
+            (Some(id), Some(_)) => syscall(libc::SYS_rt_tgsigqueueinfo, process, id, signal, at),
+        }
+    };
+}
+
+std::arch::global_asm!(
+    include_str!("clock.s"),
+    size = const CODE_SIZE,
+    page = const START,
+    wall_ids = const WALL_IDS,
+    monotonic_ids = const MONOTONIC_IDS,
+    budget = const clock_page::BUDGET * 8,
+    cost = const clock_page::COST * 8,
+    times = const clock_page::TIMES * 8,
+    readings = const clock_page::READINGS * 8,
+    sched_yield = const libc::SYS_sched_yield,
+    clock_gettime = const libc::SYS_clock_gettime,
+);
+
+// SAFETY: `clock.s` defines this symbol as constant data of exactly this size.
+unsafe extern "C" {
+    /// Machine code of the world's vDSO. Only traced programs execute it.
+    pub(crate) safe static TRIBUNAL_WORLD_CLOCK: [u8; CODE_SIZE];
+}
