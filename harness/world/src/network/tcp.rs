@@ -92,10 +92,6 @@ impl Socket {
                 self.establish(effects);
                 self.on_acknowledgement(effects, &segment);
                 self.signal(effects, Kind::Ack, echo);
-                // Linux honours a `shutdown` before `connect` only if both ends have dialled.
-                if self.shutdown.write && segment.connection.acceptor.is_none() {
-                    self.send_fin(effects);
-                }
             }
             (State::SynReceived, _) => self.signal(effects, Kind::SynAck, echo),
             // A peer that has forgotten the connection answers this with a reset.
@@ -121,6 +117,11 @@ impl Socket {
         self.tcp.timers.note_progress();
         self.size_send_buffer();
         self.wake(effects, CHANGED);
+        // Linux honours a `shutdown` before the handshake only at an end that has got a SYN.
+        let has_got_syn = !self.tcp.is_dialler || self.tcp.connection.acceptor.is_none();
+        if self.shutdown.write && has_got_syn {
+            self.send_fin(effects);
+        }
     }
 
     /// Sends a segment without data.

@@ -93,9 +93,6 @@ class Sequence:
         """Whether the call changes a socket's role in a way that the design page excludes."""
         if self.kind == net.SOCK_DGRAM:
             role = str("." in args[0][0]) if name == "connect" else None
-        elif name == "shutdown":
-            self.roles.setdefault(socket, "listen")
-            role = None
         else:
             role = name if name in ("connect", "listen") else None
         return role is not None and self.roles.setdefault(socket, role) != role
