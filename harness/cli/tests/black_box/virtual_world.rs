@@ -109,6 +109,21 @@ fn a_run_that_added_faults_is_replayed() {
 }
 
 #[test]
+fn a_client_program_learns_nothing_about_its_store() {
+    if !has_worlds() || !has_program("python3") {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let call = |args: &str| {
+        let mut command = tribunal.command(&args.split(' ').collect::<Vec<_>>());
+        Ended::of(command.current_dir(tribunal.store().with_file_name("")))
+    };
+    call("new system toy").exits(0);
+    let run = "run --system ./toy --cluster virtual --nodes 1 --concurrency 1 --rate 50 --seed 1";
+    call(&format!("{run} {SHORT} --verify")).exits(0).prints("The run repeats exactly");
+}
+
+#[test]
 fn a_violation_is_run_again_and_replayed() {
     let Some(subject) = Subject::new("reply['id'] = 7") else { return };
     subject.run("--seed 1").exits(1).prints("The run repeats exactly");
@@ -124,7 +139,11 @@ fn a_divergence_names_its_first_call_and_line() {
     let remembers = "with open(sys.argv[2] + 'count', 'a') as file: \
                      file.write('.'); print(file.tell(), file=sys.stderr)";
     let Some(subject) = Subject::new(remembers) else { return };
-    subject.run("--seed 1 --verify").exits(3).prints("does not repeat exactly").prints("lseek");
+    subject
+        .run("--seed 1 --verify")
+        .exits(3)
+        .prints("does not repeat exactly")
+        .prints("was write by");
     assert_ne!(subject.stored("second-run/nodes/n1/stderr.log"), "");
     subject.replay().exits(3).prints("nodes/n1/stderr.log differs from line");
 }

@@ -220,7 +220,11 @@ impl Shared {
         let log_folder = folder.join("clients");
         std::fs::create_dir_all(&log_folder).map_err(|error| error.to_string())?;
         let logs = Logs::create(&log_folder).map_err(|error| error.to_string())?;
-        let owner = Ledger::read(&folder.join(LEDGER_FILE)).ok().map(|it| it.mark.to_value());
+        let ledger = folder.join(LEDGER_FILE);
+        let mark = Ledger::read(&ledger).ok().map(|it| it.mark);
+        // A virtual world has the folder at another path. The mark would make its runs differ.
+        let mark = mark.filter(|it| it.ledger.canonicalize().ok() == ledger.canonicalize().ok());
+        let owner = mark.map(|it| it.to_value());
         self.state().run = Some((logs, owner));
         let Some((_, first)) = nodes.first().copied() else { return Ok(()) };
         self.state().endpoint = Some(first);
