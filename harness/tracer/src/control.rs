@@ -155,9 +155,11 @@ impl Control {
         self.increment(shared::START);
     }
 
-    /// Notes a fault of the wall clock that the node's files do not show.
+    /// Notes a fault of the wall clock that the node's files do not show. In virtual time they do.
     pub fn count_file_time_gap(&self) {
-        self.increment(shared::GAPS + GapKind::FileTimes as usize);
+        if self.time.get().is_none() {
+            self.increment(shared::GAPS + GapKind::FileTimes as usize);
+        }
     }
 
     /// Number of deadlines translated so far. A wait counts again after each change of its clock.

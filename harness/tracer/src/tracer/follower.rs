@@ -1,6 +1,7 @@
 //! Duties of a tracer towards the disk and the controller, for a supervisor that traces the node
 //! itself.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::{fs, io};
 
@@ -156,6 +157,16 @@ impl Follower {
         self.deliver(Report::Sync(None))
     }
 
+    /// Passes the stores of these processes to mapped files on to the disk, where they are unsynced.
+    pub fn write_mapped_files(&self, processes: &[Pid]) {
+        let maps: Vec<u8> = processes.iter().map(|it| maps_of(*it)).collect::<Vec<_>>().concat();
+        let own = SharedMapping::all(&maps).filter(|it| it.is_writable && it.device == self.device);
+        for path in own.filter_map(|it| it.path).collect::<BTreeSet<_>>() {
+            // After a failure, the kernel writes them later.
+            let _ = fs::File::open(path).map(|file| sys::write_back(&file));
+        }
+    }
+
     fn deliver(&self, report: Report) -> bool {
         report.deliver(&self.page, self.device, &self.root).is_ok()
     }
@@ -166,7 +177,7 @@ impl Follower {
             elsewhere::read(&self.page, file);
         }
         for process in processes.iter().filter(|_| self.reads.watched().next().is_some()) {
-            let maps = fs::read(format!("/proc/{process}/maps")).unwrap_or_default();
+            let maps = maps_of(*process);
             for SharedMapping { device, inode, .. } in SharedMapping::all(&maps) {
                 let same =
                     self.reads.watched().filter(|it| (it.device, it.inode) == (device, inode));
@@ -174,4 +185,8 @@ impl Follower {
             }
         }
     }
+}
+
+fn maps_of(process: Pid) -> Vec<u8> {
+    fs::read(format!("/proc/{process}/maps")).unwrap_or_default()
 }

@@ -10,6 +10,7 @@ use crate::sys::PAGE;
 pub(super) struct SharedMapping<'a> {
     addresses: Range<u64>,
     offset: u64,
+    pub(super) is_writable: bool,
     pub(super) device: u64,
     pub(super) inode: u64,
     /// `None` if the file was removed.
@@ -26,12 +27,13 @@ impl<'a> SharedMapping<'a> {
         let mut next = || str::from_utf8(fields.next()?).ok();
         let hex = |text| u64::from_str_radix(text, 16).ok();
         let (start, end) = next()?.split_once('-')?;
-        next().filter(|access| access.ends_with('s'))?;
+        let access = next().filter(|access| access.ends_with('s'))?;
         let (offset, (major, minor), inode) = (next()?, next()?.split_once(':')?, next()?);
         let path = fields.next()?.trim_ascii_start();
         Some(Self {
             addresses: hex(start)?..hex(end)?,
             offset: hex(offset)?,
+            is_writable: access.contains('w'),
             device: libc::makedev(hex(major)? as u32, hex(minor)? as u32),
             inode: inode.parse().ok()?,
             path: (!path.ends_with(b" (deleted)")).then(|| OsStr::from_bytes(path).as_ref()),

@@ -25,7 +25,7 @@ use tribunal_tracer::{Clock, Follower, VirtualTime};
 
 use super::World;
 use super::clocks::origin;
-use crate::ids::Time;
+use crate::ids::{SECOND, Time};
 use crate::isolation::folders::bind;
 use crate::layout::{MACHINES, data_of};
 use crate::{GapKind, HostId};
@@ -35,6 +35,9 @@ use observations::Observer;
 use shared_memory::SharedMemory;
 
 const CLOCKS: [Clock; 2] = [Clock::Wall, Clock::Monotonic];
+/// Interval at which stores to mapped files go to the disks. The kernel would write them after 30
+/// real seconds, at a virtual time that differs between runs.
+const WRITE_BACK_INTERVAL: Time = SECOND / 2;
 
 /// Machines of all nodes; none if the run has no faults of clocks or disks.
 pub(super) struct Machines {
@@ -43,12 +46,19 @@ pub(super) struct Machines {
     observer: Option<Observer>,
     /// Time of the latest bytes from each host to each other.
     last_bytes: BTreeMap<(HostId, HostId), Time>,
+    next_write_back: Time,
 }
 
 impl Default for Machines {
     fn default() -> Machines {
         let time = Arc::new(VirtualTime::new(origin));
-        Machines { time, by_host: BTreeMap::new(), observer: None, last_bytes: BTreeMap::new() }
+        Machines {
+            time,
+            by_host: BTreeMap::new(),
+            observer: None,
+            last_bytes: BTreeMap::new(),
+            next_write_back: 0,
+        }
     }
 }
 
@@ -121,6 +131,13 @@ impl World {
     /// Gives the disks the time, for the calls at which the next thread does not stop.
     pub(super) fn before_turn(&mut self, _host: HostId) {
         self.machines.time.set(self.now);
+        if self.now >= self.machines.next_write_back {
+            self.machines.next_write_back =
+                (self.now / WRITE_BACK_INTERVAL + 1) * WRITE_BACK_INTERVAL;
+            for (host, machine) in self.machines.by_host.iter().filter(|(_, it)| it.is_mounted) {
+                machine.follower.write_mapped_files(&self.processes_of(*host, None));
+            }
+        }
     }
 
     pub(super) fn open_machines(&mut self, nodes: u16, options: &str) -> io::Result<()> {
@@ -180,8 +197,7 @@ impl World {
         machine.follower.catch_up(&processes);
         machine.unfinished.retain(|thread, _| self.threads.contains_key(thread));
         if machine.deferrals.as_ref().is_some_and(Deferrals::take_mapped_writes) {
-            let what =
-                "stores to a mapped file, which the kernel may write to the disk at any time";
+            let what = "stores to a mapped file, which the kernel may write early";
             self.gap(host, GapKind::Unrepeatable, what);
         }
     }
