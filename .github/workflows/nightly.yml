@@ -196,6 +196,28 @@ jobs:
           retention-days: 30
           if-no-files-found: ignore
 
+  virtual:
+    name: servers in virtual time
+    runs-on: ubuntu-latest
+    timeout-minutes: 70
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - name: run each seed twice
+        timeout-minutes: 60
+        run: exec scripts/nightly/virtual 20 "$NIGHT"
+      - uses: actions/upload-artifact@v7
+        if: ${{ failure() }}
+        with:
+          name: virtual
+          path: |
+            store/batches/
+            store/runs/
+          retention-days: 30
+          if-no-files-found: ignore
+
   hunts:
     name: hunts in correct nodes
     runs-on: ubuntu-latest

@@ -66,5 +66,6 @@ mod usage;
 mod user_files;
 mod verdicts;
 mod virtual_machines;
+mod virtual_supervisor;
 mod virtual_world;
 mod watches;

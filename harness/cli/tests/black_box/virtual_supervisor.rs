@@ -1,0 +1,67 @@
+//! Single programs in a virtual world: time, chance, and programs that misbehave.
+
+use std::process::Command;
+
+use tribunal_world::{Ending, GapKind};
+
+use crate::support::{Ended, has_program, program};
+use crate::virtual_world::has_worlds;
+
+const CHANCE: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/black_box/virtual_world/chance.py");
+
+/// Output of a program, and the report about its world.
+fn inside(args: &[&str]) -> Option<(String, Ending)> {
+    (has_worlds() && has_program("python3")).then(|| {
+        let ended = Ended::of(Command::new(program()).arg("inside").args(args));
+        let ending = serde_json::from_str(ended.stderr.lines().last().unwrap());
+        (ended.stdout, ending.expect(&ended.stderr))
+    })
+}
+
+fn python(code: &str) -> Option<(String, Ending)> {
+    inside(&["python3", "-Sc", code])
+}
+
+#[test]
+fn time_jumps_over_a_wait() {
+    let Some((output, _)) = inside(&["sh", "-c", "sleep 1800; date -u +%FT%R"]) else { return };
+    assert_eq!(output, "2030-01-01T00:30\n");
+}
+
+#[test]
+fn every_source_of_chance_follows_the_seed() {
+    let runs = ["1", "1", "2"].map(|seed| inside(&["--seed", seed, "python3", "-S", CHANCE]));
+    let [Some(first), Some(again), Some(other)] = runs else { return };
+    assert_eq!(first.1.status, Some(0));
+    assert_eq!((&first.0, first.1.digest), (&again.0, again.1.digest));
+    for (one, other) in first.0.lines().zip(other.0.lines()) {
+        assert!(!one.starts_with("seeded") || one != other, "{one}");
+    }
+}
+
+#[test]
+fn a_stuck_world_says_who_waits() {
+    let Some((_, ending)) = python("import signal; signal.pause()") else { return };
+    let failure = ending.failure.unwrap();
+    assert!(failure.contains("stuck") && failure.ends_with("waits in pause"), "{failure}");
+}
+
+#[test]
+fn refused_and_unlisted_calls_fail_and_are_named() {
+    let code = "import ctypes; print([ctypes.CDLL(None).syscall(n, 0) for n in (425, 101, 1000)])";
+    let Some((output, ending)) = python(code) else { return };
+    assert_eq!(output, "[-1, -1, -1]\n");
+    let named: Vec<_> = ending.gaps.into_iter().map(|it| it.what).collect();
+    let calls = ["io_uring_setup", "ptrace", "number 1000"];
+    assert_eq!(named, calls.map(|it| format!("the system call {it}")));
+}
+
+#[test]
+fn forks_beyond_the_limit_fail_and_are_named() {
+    let code = "import os\nfor _ in range(600): os.fork() or os._exit(0)\nprint('all')";
+    let Some((output, ending)) = python(code) else { return };
+    assert_eq!((output.as_str(), ending.failure), ("", None));
+    let gap = &ending.gaps[0];
+    assert_eq!((gap.kind, gap.what.as_str()), (GapKind::Inexact, "more than 512 processes"));
+}
