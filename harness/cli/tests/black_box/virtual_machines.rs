@@ -74,6 +74,18 @@ fn faults_of_a_program_reach_its_daemon_and_no_other() {
 }
 
 #[test]
+fn an_own_fault_wipes_the_disk_and_repeats_the_steps() {
+    let Some(tribunal) = store_with_disks() else { return };
+    let tables = "[[fault]]\nname = 'erase'\nnode = 'stops'\nwipe = true\n\
+                  [[step]]\nname = 'a'\nwhen = 'before-start'\n\
+                  run = ['sh', '-c', 'echo new >>log']\n";
+    let system = after("echo saw $(cat log); echo used >>log; sync") + tables;
+    let wipe = json!({ "own": "erase", "targets": "all", "lasts": "700ms" });
+    run(&tribunal, &system, &[fault("power", "power"), wipe], "").prints("repeats exactly");
+    assert_eq!(seen(&tribunal), ["new", "new used", "new"]);
+}
+
+#[test]
 fn a_jump_of_the_clock_ends_a_long_timeout() {
     let Some(tribunal) = store() else { return };
     let jump = json!({ "clock-jump": { "clock": "wall", "by_ns": 7_200_000_000_000_u64 } });
@@ -146,7 +158,8 @@ fn a_kill_at_an_event_precedes_the_next_call() {
     for (event, file, last) in [("syncs", "mark", "written"), ("renames", "marked", "synced")] {
         let Some(tribunal) = store_with_disks().filter(|_| has_program("python3")) else { return };
         let steps = "import os, time; file = open('mark', 'x'); time.sleep(2); \
-                     os.write(1, b'saw written\\n'); os.fsync(file); os.write(1, b'saw synced\\n'); \
+                     os.write(1, b'saw written\\n'); os.fsync(file); \
+                     os.write(1, b'saw synced\\n'); \
                      os.rename('mark', 'marked'); os.write(1, b'saw renamed\\n')";
         tribunal.file("steps.py", steps);
         let mut kill = fault("kill", "kill");

@@ -157,7 +157,7 @@ impl Follower {
         self.deliver(Report::Sync(None))
     }
 
-    /// Passes the stores of these processes to mapped files on to the disk, where they are unsynced.
+    /// Sends the disk what these processes have stored in mapped files. It stays unsynced.
     pub fn write_mapped_files(&self, processes: &[Pid]) {
         let maps: Vec<u8> = processes.iter().map(|it| maps_of(*it)).collect::<Vec<_>>().concat();
         let own = SharedMapping::all(&maps).filter(|it| it.is_writable && it.device == self.device);
