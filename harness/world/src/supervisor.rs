@@ -88,6 +88,8 @@ pub(crate) struct World {
     machines: machines::Machines,
     processor: instructions::Processor,
     trace: Trace,
+    /// Thing that the current call was refused.
+    refusal: Option<String>,
     real_limit: Duration,
     ending: Ending,
 }
@@ -118,6 +120,7 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
         machines: machines::Machines::default(),
         processor: instructions::Processor::default(),
         trace: Trace::new(setup.trace, setup.expected, calls::name_of),
+        refusal: None,
         real_limit: setup.real_limit,
         ending: Ending::default(),
     };
@@ -130,6 +133,9 @@ impl World {
     /// Notes something that the world does not model.
     fn gap(&mut self, host: HostId, kind: GapKind, what: impl Into<String>) {
         let (gaps, mut what) = (&mut self.ending.gaps, what.into());
+        if kind == GapKind::Refused {
+            self.refusal = Some(what.clone());
+        }
         if gaps.len() >= GAPS_MAX && gaps.iter().all(|it| it.what != what) {
             what = "further things".to_owned();
         }

@@ -58,6 +58,29 @@ fn refused_and_unlisted_calls_fail_and_are_named() {
 }
 
 #[test]
+fn a_failure_after_a_refusal_is_in_doubt() {
+    let code = "import ctypes; assert ctypes.CDLL(None).syscall(425, 0) >= 0";
+    let Some((_, ending)) = python(code) else { return };
+    let kinds: Vec<_> = ending.gaps.iter().map(|it| it.kind).collect();
+    assert_eq!(kinds, [GapKind::Refused, GapKind::Inexact]);
+}
+
+#[test]
+fn a_file_ages_from_its_last_change() {
+    let script = "cd $(mktemp -d); :>a; :>b; mkdir c; sleep 60; touch b; mkdir c; sleep 60
+        for name in a b c; do date -ur $name +%M; done";
+    let Some((output, _)) = inside(&["sh", "-c", script]) else { return };
+    assert_eq!(output, "00\n01\n00\n");
+}
+
+#[test]
+fn time_passes_in_a_loop_that_polls_a_file() {
+    let script = "cd $(mktemp -d); (sleep 0.01; :>a) & until test -r a; do :; done";
+    let Some((_, ending)) = inside(&["sh", "-c", script]) else { return };
+    assert_eq!((ending.status, ending.gaps), (Some(0), Vec::new()));
+}
+
+#[test]
 fn forks_beyond_the_limit_fail_and_are_named() {
     let code = "import os\nfor _ in range(600): os.fork() or os._exit(0)\nprint('all')";
     let Some((output, ending)) = python(code) else { return };

@@ -2,6 +2,7 @@
 
 mod children;
 mod descriptors;
+mod file_names;
 mod file_status;
 mod filter;
 mod futexes;

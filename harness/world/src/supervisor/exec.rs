@@ -33,6 +33,7 @@ impl World {
             self.remove_thread(thread);
         }
         self.forget_program(id);
+        self.wake_changed_futexes(call.host);
         let is_controller = id == self.first && self.has_controller;
         let prepared = self.add_thread(id, id, is_controller).and_then(|()| self.equip_program(id));
         match prepared {

@@ -13,8 +13,12 @@ use super::files::FileId;
 use super::proc_files::Fields;
 use super::stops::Stop;
 use super::timers::TimerId;
-use crate::ids::{HostId, Member, Time};
+use crate::GapKind;
+use crate::ids::{HostId, Member, SECOND, Time};
 use crate::sys::{descriptors, tracing};
+
+/// Time after a refusal in which the failure of a process may be its consequence.
+const GIVING_UP: Time = SECOND;
 
 pub(super) struct Process {
     pub(super) member: Member,
@@ -44,6 +48,8 @@ pub(super) struct Process {
     /// `sigaction` of SIGSEGV, if it has a lasting handler.
     pub(super) fault_handler: Option<[u64; 4]>,
     pub(super) may_lack_fault_handler: bool,
+    /// Latest thing that the world refused it, and when.
+    pub(super) refusal: Option<(String, Time)>,
 }
 
 /// Past processes and boots of a host.
@@ -95,6 +101,7 @@ impl World {
             orphan_signal: 0,
             fault_handler: None,
             may_lack_fault_handler: false,
+            refusal: None,
         };
         Ok(self.processes.entry(id).or_insert(process))
     }
@@ -187,8 +194,13 @@ impl World {
     /// Follows the end of a process that has called `exit_group` or got a fatal signal.
     pub(super) fn end_process_of(&mut self, thread: Pid) {
         let (id, name) = (self.thread(thread).process, self.describe(thread));
+        let (host, refusal) = (self.thread(thread).host, self.process(id).refusal.take());
+        let status = self.end_process(id);
+        if let Some((what, _)) = refusal.filter(|it| status != 0 && self.now < it.1 + GIVING_UP) {
+            self.gap(host, GapKind::Inexact, format!("a process that failed soon after {what}"));
+        }
         // Every SIGKILL inside the world goes through `kill_process`.
-        if self.end_process(id) == libc::SIGKILL {
+        if status == libc::SIGKILL {
             self.fail(format!("{name} was killed from outside, perhaps for lack of memory"));
         }
     }

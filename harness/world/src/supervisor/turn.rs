@@ -60,6 +60,7 @@ impl World {
         self.show_clocks(host, cost);
         tracing::resume(id, signal);
         let stop = self.await_running(id);
+        self.note_touch();
         let spent = self.count_readings(host, cost);
         self.now += spent;
         self.thread(id).busy += spent;
@@ -123,6 +124,9 @@ impl World {
         let mut handled = self.handle(call);
         if handled == Ok(Outcome::Replaced) || !self.threads.contains_key(&id) {
             return Break(());
+        }
+        if let Some(what) = self.refusal.take() {
+            self.process(call.process).refusal = Some((what, self.now));
         }
         if handled == Ok(Outcome::Pass) && self.thread(id).has_executed {
             handled = self.execute(call, call.number, &call.args).map(Outcome::Return);

@@ -35,6 +35,7 @@ def race() -> list[int]:
 
 print("seeded", os.getrandom(8))
 print("seeded", os.read(os.open("/dev/urandom", os.O_RDONLY), 8))
+print("seeded", os.pread(os.open("/dev/urandom", os.O_RDONLY), 8, 0))
 print("seeded", Path("/proc/sys/kernel/random/uuid").read_bytes())
 print("seeded", race())
 print("rdtsc", execute("0f31c3"))

@@ -46,6 +46,11 @@ impl World {
         Ok(Outcome::Pass)
     }
 
+    /// It stops only so that time passes in a loop that waits for the parent's end.
+    pub(super) fn getppid(&mut self, _: &Call) -> Handled {
+        Ok(Outcome::Pass)
+    }
+
     pub(super) fn unshare(&mut self, call: &Call) -> Handled {
         match call.int(0) & !(libc::CLONE_NEWIPC | libc::CLONE_SYSVSEM | libc::CLONE_FS) {
             0 => Ok(Outcome::Pass),

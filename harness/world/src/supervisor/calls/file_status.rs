@@ -13,6 +13,7 @@ use nix::sys::time::{TimeSpec, TimeValLike};
 use nix::time::ClockId;
 use tribunal_tracer::Clock;
 
+use super::file_names::Touch;
 use crate::ids::{HostId, MILLISECOND, SECOND, Time};
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, DONE, Handled};
@@ -39,6 +40,7 @@ pub(in crate::supervisor) struct FileStatus {
     kernel_devices: Vec<u64>,
     /// Time of the last write to each file whose stamp is real.
     writes: BTreeMap<(u64, u64), i64>,
+    pub(super) touch: Option<Touch>,
     /// Numbers that each host sees for the inodes of these devices.
     inodes: BTreeMap<HostId, BTreeMap<u64, u64>>,
 }
@@ -71,8 +73,13 @@ impl FileStatus {
             own_devices: own_folders.iter().flat_map(stat).map(|it| it.st_dev).collect(),
             kernel_devices: samples.map(|it| it.st_dev).into(),
             writes: BTreeMap::new(),
+            touch: None,
             inodes: BTreeMap::new(),
         })
+    }
+
+    pub(super) fn knows_write(&self, device: u64, inode: u64) -> bool {
+        self.writes.contains_key(&(device, inode))
     }
 
     /// Number of a device that was mounted for this run, or by the kernel itself.
@@ -158,7 +165,9 @@ impl World {
                 stat(&path)
             };
             if found.is_ok_and(|it| (it.st_dev, it.st_ino) == (status.device, status.inode)) {
-                let _ = utimensat(AT_FDCWD, &path, &TimeSpec::UTIME_OMIT, &new, link);
+                // With only one of the times, inotify would report a write.
+                let accessed = TimeSpec::new(status.accessed[0] as i64, status.accessed[1] as i64);
+                let _ = utimensat(AT_FDCWD, &path, &accessed, &new, link);
             }
             status.modified = stamp(time);
         } else if is_kernel || real.contains(&status.modified) {

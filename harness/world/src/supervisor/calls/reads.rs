@@ -15,7 +15,9 @@ use crate::supervisor::memory::Buffers;
 pub(super) fn buffers_of(call: &Call) -> Result<Buffers, Errno> {
     let [_, at, size, ..] = call.args;
     match call.number {
-        libc::SYS_readv | libc::SYS_writev => call.memory.buffers(at, size as usize),
+        libc::SYS_readv | libc::SYS_writev | libc::SYS_preadv | libc::SYS_preadv2 => {
+            call.memory.buffers(at, size as usize)
+        }
         libc::SYS_recvmsg | libc::SYS_sendmsg => {
             let [_, _, vectors, count] = call.memory.words(at)?;
             call.memory.buffers(vectors, count as usize)
@@ -45,6 +47,18 @@ impl World {
             Kind::Random => self.fill_with_random(call, &buffers_of(call)?),
             Kind::Text(_) => self.read_text(call, file),
             Kind::Plain | Kind::Regular { .. } | Kind::Epoll(_) => Ok(Outcome::Pass),
+        }
+    }
+
+    pub(super) fn read_at(&mut self, call: &Call) -> Handled {
+        if call.number == libc::SYS_preadv2 && call.args[3] == u64::MAX {
+            return self.read(&Call { number: libc::SYS_readv, ..*call });
+        }
+        let file = self.file_of(call, call.int(0))?;
+        match &self.file(file).kind {
+            Kind::Random => self.fill_with_random(call, &buffers_of(call)?),
+            Kind::Text(text) => copy_text(call, text, call.args[3] as usize).map(Outcome::Return),
+            _ => Ok(Outcome::Pass),
         }
     }
 
@@ -81,13 +95,16 @@ impl World {
 
     /// The position stays in the real file, so that the program can seek.
     fn read_text(&mut self, call: &Call, file: FileId) -> Handled {
-        let (buffers, file) = (buffers_of(call)?, &*self.file(file));
+        let file = &*self.file(file);
         let Kind::Text(text) = &file.kind else { return Err(Errno::EINVAL) };
-        let rest =
-            text.get(lseek(file.copy()?, 0, Whence::SeekCur)? as usize..).unwrap_or_default();
-        let length = rest.len().min(buffers.len());
-        call.memory.scatter(&buffers, 0, &rest[..length])?;
-        lseek(file.copy()?, length as i64, Whence::SeekCur)?;
-        Ok(Outcome::Return(length as i64))
+        let length = copy_text(call, text, lseek(file.copy()?, 0, Whence::SeekCur)? as usize)?;
+        lseek(file.copy()?, length, Whence::SeekCur)?;
+        Ok(Outcome::Return(length))
     }
+}
+
+fn copy_text(call: &Call, text: &[u8], position: usize) -> Result<i64, Errno> {
+    let (buffers, rest) = (buffers_of(call)?, text.get(position..).unwrap_or_default());
+    let length = rest.len().min(buffers.len());
+    call.memory.scatter(&buffers, 0, &rest[..length]).map(|()| length as i64)
 }

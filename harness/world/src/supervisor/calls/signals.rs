@@ -106,10 +106,13 @@ impl World {
 
     /// `rt_sigaction` of SIGSEGV.
     pub(super) fn set_fault_handler(&mut self, call: &Call) -> Handled {
+        let old = self.process(call.process).fault_handler;
         if let Ok(action @ [handler, flags, _, _]) = call.memory.words(call.args[1]) {
             let lasts = handler > libc::SIG_IGN as u64 && flags as i32 & libc::SA_RESETHAND == 0;
             self.process(call.process).fault_handler = lasts.then_some(action);
         }
-        Ok(Outcome::Pass)
+        self.execute_unchanged(call)?;
+        // The kernel may have lost it; see `restore_fault_handler`.
+        old.map_or(Ok(()), |it| call.memory.offer_words(call.args[2], &it)).and(DONE)
     }
 }

@@ -80,30 +80,30 @@ pub(super) const TABLE: &[(i64, &str, Treatment)] = table! {
         SYS_sendfile;
     Passed => SYS_pipe SYS_pipe2 SYS_socketpair SYS_eventfd SYS_eventfd2 SYS_memfd_create
         SYS_inotify_init SYS_inotify_init1 SYS_inotify_add_watch SYS_inotify_rm_watch;
-    Hidden(EINVAL) => SYS_splice SYS_tee SYS_vmsplice;
+    Refused(EINVAL) => SYS_splice SYS_tee SYS_vmsplice;
     Refused(ENOSYS) => SYS_io_uring_setup SYS_io_uring_enter SYS_io_uring_register SYS_io_setup
         SYS_io_destroy SYS_io_getevents SYS_io_submit SYS_io_cancel SYS_pidfd_getfd
         SYS_fanotify_init SYS_fanotify_mark;
 
     // Files.
+    Emulated(World::read_at) => SYS_pread64 SYS_preadv SYS_preadv2;
     Emulated(World::write_at) => SYS_pwrite64 SYS_pwritev SYS_pwritev2;
-    Emulated(World::change_file) => SYS_rename SYS_renameat SYS_renameat2;
     Emulated(World::sync_call) => SYS_fsync SYS_fdatasync SYS_sync SYS_syncfs SYS_msync
         SYS_sync_file_range;
-    Emulated(World::watch_file) => SYS_open SYS_openat SYS_openat2 SYS_creat SYS_unlink SYS_unlinkat
-        SYS_ftruncate SYS_fadvise64;
+    Emulated(World::use_file) => SYS_open SYS_openat SYS_openat2 SYS_creat SYS_unlink SYS_unlinkat
+        SYS_rename SYS_renameat SYS_renameat2 SYS_mkdir SYS_mkdirat SYS_rmdir SYS_link SYS_linkat
+        SYS_symlink SYS_symlinkat SYS_truncate SYS_ftruncate SYS_fallocate SYS_fadvise64 SYS_utime
+        SYS_utimes SYS_futimesat SYS_utimensat SYS_access SYS_faccessat SYS_faccessat2 SYS_readlink
+        SYS_readlinkat;
     Emulated(World::stat) => SYS_stat SYS_lstat SYS_fstat SYS_newfstatat;
     Emulated(World::statx) => SYS_statx;
     Emulated(World::statfs) => SYS_statfs SYS_fstatfs;
     Emulated(World::flock) => SYS_flock;
-    Passed => SYS_lseek SYS_pread64 SYS_preadv SYS_preadv2 SYS_access SYS_faccessat SYS_faccessat2
-        SYS_truncate SYS_fallocate SYS_readahead SYS_copy_file_range SYS_getdents SYS_getdents64
-        SYS_getcwd SYS_chdir SYS_fchdir SYS_mkdir SYS_mkdirat SYS_rmdir SYS_link SYS_linkat
-        SYS_symlink SYS_symlinkat SYS_readlink SYS_readlinkat SYS_mknod SYS_mknodat SYS_chmod
-        SYS_fchmod SYS_fchmodat SYS_fchmodat2 SYS_chown SYS_fchown SYS_lchown SYS_fchownat SYS_umask
-        SYS_utime SYS_utimes SYS_futimesat SYS_utimensat SYS_setxattr SYS_lsetxattr SYS_fsetxattr
-        SYS_getxattr SYS_lgetxattr SYS_fgetxattr SYS_listxattr SYS_llistxattr SYS_flistxattr
-        SYS_removexattr SYS_lremovexattr SYS_fremovexattr;
+    Passed => SYS_lseek SYS_readahead SYS_copy_file_range SYS_getdents SYS_getdents64 SYS_getcwd
+        SYS_chdir SYS_fchdir SYS_mknod SYS_mknodat SYS_chmod SYS_fchmod SYS_fchmodat SYS_fchmodat2
+        SYS_chown SYS_fchown SYS_lchown SYS_fchownat SYS_umask SYS_setxattr SYS_lsetxattr
+        SYS_fsetxattr SYS_getxattr SYS_lgetxattr SYS_fgetxattr SYS_listxattr SYS_llistxattr
+        SYS_flistxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr;
 
     // Memory.
     EmulatedIf(MAPS_CODE, World::map_code) => SYS_mmap;
@@ -133,12 +133,13 @@ pub(super) const TABLE: &[(i64, &str, Treatment)] = table! {
     Emulated(World::exit_thread) => SYS_exit;
     Emulated(World::wait_for_child) => SYS_wait4 SYS_waitid;
     Emulated(World::unshare) => SYS_unshare;
+    Emulated(World::getppid) => SYS_getppid;
     Emulated(World::prctl) => SYS_prctl;
     Passed => SYS_exit_group SYS_arch_prctl SYS_personality SYS_seccomp SYS_pidfd_open SYS_kcmp
-        SYS_getpid SYS_gettid SYS_getppid SYS_getpgrp SYS_getpgid SYS_setpgid SYS_getsid SYS_setsid
-        SYS_getuid SYS_geteuid SYS_getresuid SYS_setuid SYS_setreuid SYS_setresuid SYS_setfsuid
-        SYS_getgid SYS_getegid SYS_getresgid SYS_setgid SYS_setregid SYS_setresgid SYS_setfsgid
-        SYS_getgroups SYS_setgroups SYS_capget SYS_capset SYS_getrlimit SYS_setrlimit SYS_prlimit64
+        SYS_getpid SYS_gettid SYS_getpgrp SYS_getpgid SYS_setpgid SYS_getsid SYS_setsid SYS_getuid
+        SYS_geteuid SYS_getresuid SYS_setuid SYS_setreuid SYS_setresuid SYS_setfsuid SYS_getgid
+        SYS_getegid SYS_getresgid SYS_setgid SYS_setregid SYS_setresgid SYS_setfsgid SYS_getgroups
+        SYS_setgroups SYS_capget SYS_capset SYS_getrlimit SYS_setrlimit SYS_prlimit64
         SYS_sched_getparam SYS_sched_getscheduler SYS_sched_getattr SYS_sched_get_priority_max
         SYS_sched_get_priority_min SYS_ioprio_set SYS_ioprio_get;
     Hidden(ENOSYS) => SYS_clone3 SYS_rseq;

@@ -22,6 +22,9 @@ impl World {
     pub(super) fn write_at(&mut self, call: &Call) -> Handled {
         let file = self.file_of(call, call.int(0))?;
         let Kind::Regular { device, inode } = self.file(file).kind else {
+            if call.number == libc::SYS_pwritev2 && call.args[3] == u64::MAX {
+                return self.write(&Call { number: libc::SYS_writev, ..*call });
+            }
             return Ok(Outcome::Pass);
         };
         self.note_write(call.host, device, inode);

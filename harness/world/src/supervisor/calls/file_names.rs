@@ -1,0 +1,71 @@
+//! Calls that look up, create, touch or remove a file. The kernel executes them. They stop so that
+//! time passes in a loop that polls a file, and so that a change gets its virtual time.
+
+use std::path::PathBuf;
+
+use libc::{AT_FDCWD, O_CREAT, O_TRUNC};
+use nix::sys::stat::stat;
+
+use crate::HostId;
+use crate::supervisor::World;
+use crate::supervisor::call::{Call, Handled, Outcome};
+use crate::supervisor::proc_files::path_at;
+
+/// File that the running thread's latest call may have changed. It may not exist before the call.
+pub(super) struct Touch {
+    host: HostId,
+    path: PathBuf,
+    /// `O_CREAT` if its name may come or go, and `O_TRUNC` if it gets a new time even if it exists.
+    effects: i32,
+}
+
+impl World {
+    pub(super) fn use_file(&mut self, call: &Call) -> Handled {
+        let ([first, second, _, fourth, ..], fd) = (call.args, call.int(0));
+        let (folder, name, effects) = match call.number {
+            libc::SYS_open => (AT_FDCWD, first, call.int(1)),
+            libc::SYS_openat => (fd, second, call.int(2)),
+            libc::SYS_creat => (AT_FDCWD, first, O_CREAT | O_TRUNC),
+            libc::SYS_mkdir | libc::SYS_rmdir | libc::SYS_unlink => (AT_FDCWD, first, O_CREAT),
+            libc::SYS_mkdirat | libc::SYS_unlinkat => (fd, second, O_CREAT),
+            libc::SYS_rename | libc::SYS_link | libc::SYS_symlink => (AT_FDCWD, second, O_CREAT),
+            libc::SYS_renameat | libc::SYS_renameat2 | libc::SYS_linkat => {
+                (call.int(2), fourth, O_CREAT)
+            }
+            libc::SYS_symlinkat => (call.int(1), call.args[2], O_CREAT),
+            libc::SYS_truncate | libc::SYS_utime | libc::SYS_utimes => (AT_FDCWD, first, O_TRUNC),
+            libc::SYS_utimensat | libc::SYS_futimesat => (fd, second, O_TRUNC),
+            libc::SYS_ftruncate | libc::SYS_fallocate => (fd, 0, O_TRUNC),
+            _ => (fd, 0, 0),
+        };
+        if effects & (O_CREAT | O_TRUNC) != 0
+            && let Ok(path) = path_at(call.thread, folder, name)
+        {
+            self.file_status.touch = Some(Touch { host: call.host, path, effects });
+        }
+        match call.number {
+            libc::SYS_rename | libc::SYS_renameat | libc::SYS_renameat2 => self.change_file(call),
+            libc::SYS_open
+            | libc::SYS_openat
+            | libc::SYS_openat2
+            | libc::SYS_creat
+            | libc::SYS_unlink
+            | libc::SYS_unlinkat
+            | libc::SYS_ftruncate
+            | libc::SYS_fadvise64 => self.watch_file(call),
+            _ => Ok(Outcome::Pass),
+        }
+    }
+
+    /// Notes the time of the change that the kernel has made since the last stop.
+    pub(in crate::supervisor) fn note_touch(&mut self) {
+        let Some(Touch { host, path, effects }) = self.file_status.touch.take() else { return };
+        let file = stat(&path).ok().filter(|it| {
+            effects & O_TRUNC != 0 || !self.file_status.knows_write(it.st_dev, it.st_ino)
+        });
+        let folder = path.parent().filter(|_| effects & O_CREAT != 0).and_then(|it| stat(it).ok());
+        for status in file.into_iter().chain(folder) {
+            self.note_write(host, status.st_dev, status.st_ino);
+        }
+    }
+}
