@@ -49,7 +49,7 @@ use tribunal_systems::Foreign;
 use tribunal_workloads::GeneratorOptions;
 
 use crate::clusters::kubernetes::system_in_pods;
-use crate::clusters::{ClusterKind, SIM, abilities};
+use crate::clusters::{ClusterKind, SIM};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::settings::keys::default_of;
@@ -145,13 +145,7 @@ pub(crate) fn prepare_from(
     require_nodes(&plan)?;
     GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options)
         .map_err(|error| usage(error.to_string(), "see `tribunal list workloads`"))?;
-    let Settings { stop_on_violation, verify, .. } = *settings;
-    if verify && !abilities(&plan.cluster).repeats_exactly && !cluster.is_virtual() {
-        return Err(usage(
-            format!("--verify compares simulations, but cluster '{}' is real", plan.cluster),
-            "use --cluster sim or --cluster virtual, or leave --verify out",
-        ));
-    }
+    let (stop_on_violation, verify) = (settings.stop_on_violation, verify(settings, &cluster)?);
     let thresholds = Threshold::parse_all(&settings.threshold)?;
     let knows_stale_reads =
         context.known.of_system(&plan.system).any(|it| it.anomaly == "stale read");
@@ -189,6 +183,16 @@ pub(crate) fn prepare_from(
     prepared.fitting.test.own = prepared.judges().parts;
     prepared.machines()?;
     Ok(prepared)
+}
+
+fn verify(settings: &Settings, cluster: &ClusterKind) -> Result<bool, Failure> {
+    if settings.verify && !cluster.abilities().repeats_exactly && !cluster.is_virtual() {
+        return Err(usage(
+            format!("--verify compares simulations, but cluster '{}' is real", cluster.name),
+            "use --cluster sim or --cluster virtual, or leave --verify out",
+        ));
+    }
+    Ok(settings.verify)
 }
 
 fn add_faults(sources: &mut SettingSources<'_>, test: &mut PreparedTest) -> Result<(), Failure> {

@@ -2,7 +2,7 @@
 
 use tribunal_history::{GateKind, RunState, Trial};
 
-use crate::run::rows::SENTENCE_MAX;
+use crate::run::rows::{ROWS_MAX, SENTENCE_MAX};
 use crate::text::clean;
 
 pub(super) fn is_virtual(trial: &Trial) -> bool {
@@ -28,6 +28,9 @@ pub(super) fn sentences(trial: &Trial) -> Vec<String> {
     }
     if let Some(row) = trial.health_row(GateKind::WorldGaps) {
         add("Gaps of the virtual world", &row.figure);
+    }
+    for row in trial.thresholds.iter().filter(|row| row.passed.is_none()).take(ROWS_MAX) {
+        add("Threshold not applied", &row.name);
     }
     if !trial.phases.is_empty() {
         sentences.push("All times and latencies are virtual.".into());

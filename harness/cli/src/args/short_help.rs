@@ -11,7 +11,7 @@ tribunal run --system etcd --nemesis partition,kill --time-limit 60s
 
 \x1b[1;4mCommon options:\x1b[0m
   --system <SYSTEM>      System to test: a name, or a folder such as ./mine
-  --cluster <CLUSTER>    process, namespace, docker, ssh, kubernetes, sim or virtual
+  --cluster <CLUSTER>    process, namespace, virtual, docker, sim and others
   --nodes <N>            Number of nodes
   --option <NAME=VALUE>  Set an option of the system, workload or cluster
   --workload <WORKLOAD>  Operations of the clients
@@ -28,7 +28,7 @@ tribunal hunt --system etcd --budget 10m
 
 \x1b[1;4mCommon options:\x1b[0m
   --system <SYSTEM>      System to test: a name, or a folder such as ./mine
-  --cluster <CLUSTER>    process, namespace, docker, ssh, kubernetes, sim or virtual
+  --cluster <CLUSTER>    process, namespace, virtual, docker, sim and others
   --budget <TIME>        Time for the search; shrinking follows it
   --workload <WORKLOAD>  Use only this workload
   --nemesis <NEMESIS>    Faults to choose from, comma-separated

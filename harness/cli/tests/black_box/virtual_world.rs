@@ -160,10 +160,25 @@ fn a_changed_program_is_named_by_its_digest() {
 }
 
 #[test]
+fn a_changed_limit_is_named() {
+    let Some(subject) = Subject::new("reply['id'] += str(os.sysconf('SC_OPEN_MAX'))") else {
+        return;
+    };
+    subject.run("--seed 1").exits(0);
+    let replay = subject.tribunal.command(&["replay", "--maelstrom", &subject.node]);
+    let mut limited = Command::new("sh");
+    limited.args(["-c", "ulimit -n 900 && exec \"$@\"", "sh"]).arg(program());
+    limited.envs(replay.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    Ended::of(limited.args(replay.get_args())).exits(2).prints("`ulimit -Hn` has changed");
+}
+
+#[test]
 fn an_inexact_call_excuses_a_crash_but_no_duplicate() {
     // io_uring_setup, and fcntl with O_ASYNC.
     let (refused, inexact) = ("425, 1, 0", "72, 2, 4, 0o20000");
-    let (crash, duplicate) = ("body['msg_id'] > 2 and os._exit(1)", "reply['id'] = 7");
+    // A crash right after a refusal would be doubted too.
+    let crash = "body['msg_id'] > 2 and (time.sleep(1.1), os._exit(1))";
+    let duplicate = "reply['id'] = 7";
     for (call, defect, exit, gap) in [
         (refused, crash, 1, "refused: "),
         (inexact, crash, 2, "may differ from Linux: "),

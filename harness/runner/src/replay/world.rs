@@ -25,7 +25,7 @@ struct Comparison {
     calls: u64,
     trace: Digest,
     differences: Vec<String>,
-    /// Programs, libraries and variables that are not those of the run.
+    /// Programs, libraries and surroundings that are not those of the run.
     changed: Vec<String>,
     verdict: Verdict,
     failures: Vec<String>,

@@ -82,6 +82,9 @@ pub(crate) fn attempt_once(
         Err(panic) => post_run::panicked(&context, begun, &folder, &*panic),
     };
     let is_batch = settings.batch.runs.is_some();
+    if position.is_some() {
+        super::world::announce_repetition(&context, &done.trial, is_batch);
+    }
     let status = if is_batch { done.status_in_batch() } else { done.status() };
     let is_discarded = is_batch && !settings.batch.keep_all && done.status() == Status::Valid;
     if owns_nodes

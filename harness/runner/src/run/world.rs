@@ -10,6 +10,7 @@ mod gaps;
 mod inputs;
 mod outside;
 mod second_run;
+mod surroundings;
 
 pub use controller::{CONTROLLER_COMMAND, run_controller};
 pub(crate) use second_run::WorldFile;
@@ -20,6 +21,7 @@ use tribunal_history::{Check, GateKind, RunState, Status, Trial, with_thousands}
 
 use super::attempt::{bundled, judge_live};
 use super::{FinishedRun, Patience, post_run};
+use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
@@ -88,6 +90,19 @@ pub(super) fn perform(
     let mut done = FinishedRun { unrecovered, unverified, ..post_run::save(trial, record, folder) };
     done.unsaved = done.unsaved.or(unwritten.map(|error| error.to_string()));
     Ok(bundled(done, folder, &prepared, None))
+}
+
+/// Says whether one of many runs repeats. Hunts and shrinking fail so often that they only warn.
+pub(super) fn announce_repetition(context: &Context, trial: &Trial, is_batch: bool) {
+    let Some(Check { passed, figure, .. }) = trial.health_row(GateKind::RepeatsExactly) else {
+        return;
+    };
+    let seed = trial.plan.seed;
+    match passed {
+        Some(true) if is_batch => context.say(format!("seed {seed} repeats exactly")),
+        Some(false) => context.say(format!("warning: seed {seed} does not repeat: {figure}")),
+        _ => {}
+    }
 }
 
 /// Runs the test again, and says whether the two runs were the same.

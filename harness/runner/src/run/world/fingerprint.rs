@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_cluster::LEDGER_FILE;
 use tribunal_engine::RunFolder;
 use tribunal_history::Digest;
-use tribunal_world::{Ending, base_environment};
+use tribunal_world::Ending;
 
 use crate::store::bundle::described;
 use crate::store::compare::difference;
@@ -33,8 +33,7 @@ pub(super) struct Fingerprint {
     files: BTreeMap<String, Digest>,
     /// SHA-256 of each program and library, by its path.
     programs: BTreeMap<String, String>,
-    /// Variables that every world gets. Those that a folder names may be secret, and are left out.
-    environment: BTreeMap<String, String>,
+    surroundings: BTreeMap<String, String>,
 }
 
 impl Fingerprint {
@@ -43,9 +42,6 @@ impl Fingerprint {
         let tribunal = tribunal.canonicalize().ok();
         let programs = ending.programs.iter().filter(|it| it.canonicalize().ok() != tribunal);
         let programs = programs.filter_map(|it| Some((it.display().to_string(), digest_of(it)?)));
-        let variables = base_environment().into_iter();
-        let variables = variables
-            .map(|(name, value)| (name.display().to_string(), value.display().to_string()));
         let mut files = BTreeMap::new();
         add_outputs(folder, Path::new(""), &mut files);
         Fingerprint {
@@ -53,11 +49,11 @@ impl Fingerprint {
             trace: Digest(ending.digest),
             files,
             programs: programs.collect(),
-            environment: variables.collect(),
+            surroundings: super::surroundings::current(),
         }
     }
 
-    /// Describes the programs, libraries and variables that a later run had in another form.
+    /// Describes the programs, libraries and surroundings that a later run had in another form.
     pub(super) fn changes(&self, later: &Fingerprint) -> Vec<String> {
         let mut changes = Vec::new();
         for (path, before) in &self.programs {
@@ -77,9 +73,9 @@ impl Fingerprint {
                 None => changes.push(format!("{path} is gone: SHA-256 {before:.16}")),
             }
         }
-        for name in unequal(&self.environment, &later.environment) {
-            let before = self.environment.get(name).map_or("not set", String::as_str);
-            changes.push(format!("the variable {name} has changed: it was {before}"));
+        for name in unequal(&self.surroundings, &later.surroundings) {
+            let before = self.surroundings.get(name).map_or("not set", String::as_str);
+            changes.push(format!("{name} has changed: it was {before}"));
         }
         changes
     }
