@@ -10,7 +10,7 @@ use crate::prerequisites::is_met;
 use crate::support::{Ended, Tribunal, has_program, program, wait_until};
 
 const NODE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/black_box/virtual_world/node.py");
-const SHORT: &str = "--nemesis none --time-limit 1s";
+const SHORT: &str = "--nemesis none --time-limit 1s --rate 10";
 
 /// Whether this machine allows a virtual world.
 ///
@@ -42,7 +42,7 @@ impl Subject {
 
     fn command(&self, flags: &str) -> Command {
         let mut command = self.tribunal.command(&["run", "--maelstrom", &self.node]);
-        let fixed = "--cluster virtual --workload unique-ids --nodes 1 --rate 10";
+        let fixed = "--cluster virtual --workload unique-ids --nodes 1";
         command.args(fixed.split(' ').chain(flags.split(' ')));
         command
     }
@@ -61,7 +61,7 @@ impl Subject {
 
     /// Starts a run of hours, and waits for its load.
     fn start(&self) -> Child {
-        let mut command = self.command("--seed 1 --nemesis none --time-limit 10h");
+        let mut command = self.command("--seed 1 --nemesis none --time-limit 10h --rate 10");
         let run = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         wait_until("the load runs", || self.stored("history.jsonl").contains("\"ok\""));
         run
@@ -98,7 +98,7 @@ fn only_the_seed_decides_history_and_logs() {
 #[test]
 fn a_run_that_added_faults_is_replayed() {
     let Some(subject) = Subject::new("pass") else { return };
-    Ended::of(&mut subject.command("--nemesis kill,pause --seed 1")).exits(0);
+    Ended::of(&mut subject.command("--nemesis kill,pause --seed 1 --rate 5")).exits(0);
     let [plan, world]: [serde_json::Value; 2] = ["plan.json", "world.json"]
         .map(|name| serde_json::from_str(&subject.stored(name)).unwrap());
     let count = |plan: &serde_json::Value| plan["schedule"]["faults"].as_array().unwrap().len();
@@ -107,7 +107,8 @@ fn a_run_that_added_faults_is_replayed() {
 }
 
 #[test]
-fn a_client_program_learns_nothing_about_its_store() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_client_program_learns_nothing_of_its_store() {
     if !has_worlds() || !has_program("python3") {
         return;
     }
@@ -118,7 +119,9 @@ fn a_client_program_learns_nothing_about_its_store() {
     };
     call("new system toy").exits(0);
     let run = "run --system ./toy --cluster virtual --nodes 1 --concurrency 1 --rate 50 --seed 1";
-    call(&format!("{run} {SHORT} --verify")).exits(0).prints("The run repeats exactly");
+    call(&format!("{run} --nemesis none --time-limit 1s --verify"))
+        .exits(0)
+        .prints("The run repeats exactly");
 }
 
 #[test]
@@ -141,7 +144,7 @@ fn a_divergence_names_its_first_call_and_line() {
         .run("--seed 1 --verify")
         .exits(3)
         .prints("does not repeat exactly")
-        .prints("was write by");
+        .prints("write by thread");
     assert_ne!(subject.stored("second-run/nodes/n1/stderr.log"), "");
     subject.replay().exits(3).prints("nodes/n1/stderr.log differs from line");
 }
