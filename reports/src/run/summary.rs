@@ -178,8 +178,10 @@ impl Summary {
             return;
         }
         let undecided = trial.findings.iter().find(|it| it.verdict == Verdict::Unknown);
-        let failed: Vec<&Check> =
-            trial.gates.iter().filter(|it| it.passed == Some(false)).collect();
+        let failed: Vec<&Check> = match super::world::doubting_gap(trial) {
+            Some(gate) => vec![gate],
+            None => trial.gates.iter().filter(|it| it.passed == Some(false)).collect(),
+        };
         self.sentence = match (trial.state, failed.first(), undecided) {
             (RunState::Running, _, _) => "Not known: the run has not come to its end".into(),
             (_, Some(gate), _) => format!("Not known: {}", gate_text(gate)),

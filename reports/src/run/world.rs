@@ -1,12 +1,18 @@
 //! Sentences about a run in a virtual world.
 
-use tribunal_history::{GateKind, RunState, Trial};
+use tribunal_history::{Check, GateKind, RunState, Trial};
 
 use crate::run::rows::{ROWS_MAX, SENTENCE_MAX};
 use crate::text::clean;
 
 pub(super) fn is_virtual(trial: &Trial) -> bool {
     trial.plan.cluster == "virtual"
+}
+
+/// Gate of a gap that may explain a violation. Other failed gates are then mere consequences.
+pub(super) fn doubting_gap(trial: &Trial) -> Option<&Check> {
+    let is_gap = |gate: &&Check| gate.has_failed() && gate.kind() == GateKind::CallsFollowed;
+    trial.gates.iter().find(is_gap).filter(|_| is_virtual(trial))
 }
 
 /// Says whether the run repeats, and what its world lacked. Empty for other clusters.

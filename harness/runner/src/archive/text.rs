@@ -7,7 +7,7 @@ use tribunal_systems::Foreign;
 use super::mask::Mask;
 use super::plan::open_flags;
 use super::source::Source;
-use crate::clusters::abilities;
+use crate::clusters::{VIRTUAL, abilities};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::plan::regression_file::Head;
@@ -108,8 +108,13 @@ pub(super) fn add_plan(report: &mut BugReport, trial: &Trial, head: &Head) {
         lines.push(format!("The plan is not shrunk: it is that of run {id}, which failed once."));
     }
     lines.push(format!("The run had {}.", head.needs));
-    if !abilities(&trial.plan.cluster).repeats_exactly {
-        let runs = head.runs;
+    let runs = head.runs;
+    if trial.plan.cluster == VIRTUAL {
+        lines.push(format!(
+            "Other paths and libraries give another virtual run, so seeds are tried until one \
+             fails or {runs} pass."
+        ));
+    } else if !abilities(&trial.plan.cluster).repeats_exactly {
         lines.push(format!("Live runs differ, so it is repeated until one fails or {runs} pass."));
     }
     if trial.forbidden_violations().next().is_none() {
