@@ -109,6 +109,10 @@ fn clean_unlisted(pids: &[u32], report: &mut CleanReport) {
     for pid in pids.iter().copied().filter(|pid| *pid != me) {
         let Some(process) = Identity::of(pid) else { continue };
         let Some(mark) = RunOwner::of(pid) else { continue };
+        // No process outlives its virtual world, so this run is live.
+        if mark.controller == crate::Controller::of_world() {
+            continue;
+        }
         match mark.liveness() {
             Ok(Liveness::Live) => report.live.push(mark.run_id),
             Ok(Liveness::Elsewhere) => report.left.push(format!(

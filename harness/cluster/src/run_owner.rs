@@ -98,6 +98,13 @@ impl Controller {
         }
     }
 
+    /// Controller in a virtual world. Nodes can read it, so it names nothing of this machine.
+    #[doc(hidden)]
+    pub fn of_world() -> Controller {
+        let process = Identity { pid: 0, start_time: 0 };
+        Controller { boot_id: "virtual".into(), process, namespace: String::new() }
+    }
+
     /// Whether the process would be visible from here if it ran.
     fn is_seen_from_here(&self) -> bool {
         procfs::boot_id().as_ref() == Some(&self.boot_id)

@@ -33,6 +33,8 @@ pub(crate) enum Request {
         program: Option<u32>,
         to: NodeOutage,
     },
+    /// Answers the raw status of the daemons of a program, or `None` while one runs.
+    EndOfDaemons(Member),
     SetLink(LinkEnds, LinkState),
     /// Answers the `LinkCounters`.
     Counters(LinkEnds),

@@ -86,6 +86,31 @@ fn an_own_fault_wipes_the_disk_and_repeats_the_steps() {
 }
 
 #[test]
+fn a_daemon_takes_faults_and_its_crash_is_a_violation() {
+    let Some(tribunal) = store() else { return };
+    let daemon = after("redis-server \"$@\" & exit");
+    run(&tribunal, &daemon, &[fault("kill", "kill"), fault("pause", "pause")], "").exits(0);
+    assert_evidence(&tribunal, &["SIGKILL to 1 process", "SIGSTOP to 1 process"]);
+    let crashes = after("redis-server \"$@\" & (sleep 0.8; kill -USR2 $!) & exit");
+    run(&tribunal, &crashes, &[], "--recovery-limit 1s").exits(1).prints("SIGUSR2");
+}
+
+#[test]
+fn nodes_share_no_keys_and_a_shared_socket_is_a_gap() {
+    let Some(tribunal) = store().filter(|_| has_program("python3")) else { return };
+    let names = "import ctypes, socket; \
+                 print('saw', ctypes.CDLL(None).shmget(7, 1, 0o3600) >= 0); \
+                 socket.socket(socket.AF_UNIX).bind(b'\\0admin')";
+    tribunal.file("names.py", names);
+    let system = after("python3 -S {here}/names.py").replace("max = 1", "max = 2");
+    // Two servers that share no data have no verdict of interest.
+    run(&tribunal, &system, &[], "--nodes 2").prints("an abstract Unix socket of another node");
+    for node in ["n1", "n2"] {
+        assert!(stored(&tribunal, &format!("nodes/{node}/stdout.log")).contains("saw True"));
+    }
+}
+
+#[test]
 fn a_jump_of_the_clock_ends_a_long_timeout() {
     let Some(tribunal) = store() else { return };
     let jump = json!({ "clock-jump": { "clock": "wall", "by_ns": 7_200_000_000_000_u64 } });

@@ -224,3 +224,12 @@ fn the_shared_pages_of_a_run_are_removed_once_it_has_ended() {
     store.clean(&[]);
     assert!(!pages.exists());
 }
+
+#[test]
+fn a_node_of_a_virtual_world_is_no_leftover() {
+    let (store, controller) = (Store::new(), crate::Controller::of_world());
+    let ledger = store.folder.path().join("hidden");
+    let node = Process::new(Some(&RunOwner { run_id: "virtual".into(), ledger, controller }));
+    assert_eq!(store.clean(&[&node]), CleanReport::default());
+    assert!(node.is_running());
+}

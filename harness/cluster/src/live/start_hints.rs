@@ -20,7 +20,7 @@ impl StartHints {
         }
         hints.clean_exit = "; a server must stay in the foreground, so remove any `daemonize`, \
                             `--fork` or `&`, and end a daemon that still runs; only \
-                            --cluster namespace follows daemons";
+                            --cluster namespace and virtual follow daemons";
         let mut probes = spec.companions.iter().map(|it| &it.ready).chain([&spec.ready]);
         if probes.any(|it| matches!(it, Probe::Line(line) if !line.starts_with(Probe::ANYWHERE))) {
             hints.not_ready = "; `line` must begin a line of standard output, while \

@@ -22,6 +22,8 @@ pub(super) struct ChildProcess {
     exit: AsyncFd<PidFd>,
     /// Exit status; `None` until the process is reaped.
     status: Option<ExitStatus>,
+    /// Whether the rest of its process group may outlive it.
+    pub(super) may_leave_daemons: bool,
 }
 
 impl ChildProcess {
@@ -32,7 +34,9 @@ impl ChildProcess {
             Ok(unsafe { AsyncFd::register_with_interest(fd, Interest::READABLE) }?)
         });
         match exit {
-            Ok(exit) => Ok(ChildProcess { child, identity, exit, status: None }),
+            Ok(exit) => {
+                Ok(ChildProcess { child, identity, exit, status: None, may_leave_daemons: false })
+            }
             Err(error) => {
                 // The process cannot be watched, so kill it.
                 let _ = child.kill();
@@ -75,7 +79,9 @@ impl ChildProcess {
         // The process leads its own process group. Kill the other members before reaping it,
         // because the group's id can be reused afterwards. Usually there are none, so ignore an
         // error.
-        let _ = killpg(pid(self.identity)?, Signal::SIGKILL);
+        if !self.may_leave_daemons {
+            let _ = killpg(pid(self.identity)?, Signal::SIGKILL);
+        }
         let status = self.child.wait()?;
         self.status = Some(status);
         Ok(status)

@@ -7,13 +7,15 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use tokio::time::{Instant, sleep, timeout_at};
-use tribunal_history::Nanos;
+use tribunal_history::{Nanos, NodeId};
 
+use super::child::end_of;
 use super::node_processes::NodeProcesses;
 use super::output::ProcessOutput;
 use super::preparation::{ProcessSpec, write_files};
 use super::recorded::{RecordedProcess, unwatched};
 use super::spawner::Spawner;
+use super::supervision::Supervision;
 use super::trees::ProcessTrees;
 use crate::commands::{CommandHost, LocalCommands};
 use crate::live::{End, Launcher, Logs, NodeProcess};
@@ -23,6 +25,8 @@ use crate::{BoxFuture, ClusterError, NodeContext, NodeSpec};
 
 /// Interval between checks of the state of a process after a signal.
 pub(super) const STATE_CHECK_INTERVAL: Duration = Duration::from_millis(1);
+/// Interval between checks of whether the daemons of a program still run.
+const DAEMON_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Starts a node as a process.
 #[derive(Clone)]
@@ -49,7 +53,7 @@ impl ProcessLauncher {
             command.stdin(Stdio::piped());
         }
         let spawner = self.spawner.of_program(position);
-        let (process, pipes) = RecordedProcess::start(&spawner, command, context).await?;
+        let (mut process, pipes) = RecordedProcess::start(&spawner, command, context).await?;
         let reading = match (&self.router, pipes) {
             (Some(router), [Some(stdin), Some(stdout), Some(stderr)]) => {
                 output.route([stdin, stdout, stderr], Arc::clone(router), context.node)
@@ -58,7 +62,10 @@ impl ProcessLauncher {
             _ => Ok(()),
         };
         reading.map_err(|error| unwatched(context.node, &error))?;
-        Ok(Launched { process, output, program: spec.name() })
+        let supervision = spawner.supervision.filter(|_| self.router.is_none());
+        process.child.may_leave_daemons = supervision.is_some();
+        let daemons = supervision.map(|it| (it, context.node, position));
+        Ok(Launched { process, output, program: spec.name(), daemons })
     }
 }
 
@@ -110,9 +117,20 @@ pub(super) struct Launched {
     pub(super) output: ProcessOutput,
     /// Path of the program, for messages.
     program: String,
+    /// Supervisor that follows the daemons of this node and program, if any.
+    daemons: Option<(Arc<dyn Supervision>, NodeId, usize)>,
 }
 
 impl Launched {
+    /// End of the program, given that of its first process. After an exit with 0, its daemons take
+    /// that place; `None` while they run.
+    fn end_after(&self, first: End) -> io::Result<Option<End>> {
+        match self.daemons.as_ref().filter(|_| first.code == Some(0)) {
+            Some((it, node, position)) => Ok(it.end_of_daemons(*node, *position)?.map(end_of)),
+            None => Ok(Some(first)),
+        }
+    }
+
     pub(super) fn pid(&self) -> u32 {
         self.process.pid()
     }
@@ -175,11 +193,21 @@ impl NodeProcess for Launched {
     }
 
     fn ended(&mut self) -> BoxFuture<'_, io::Result<End>> {
-        Box::pin(self.process.ended())
+        Box::pin(async {
+            let first = self.process.ended().await?;
+            loop {
+                if let Some(end) = self.end_after(first.clone())? {
+                    return Ok(end);
+                }
+                sleep(DAEMON_CHECK_INTERVAL).await;
+            }
+        })
     }
 
     fn try_ended(&mut self) -> BoxFuture<'_, io::Result<Option<End>>> {
-        Box::pin(std::future::ready(self.process.try_ended()))
+        let end =
+            self.process.try_ended().and_then(|it| it.map_or(Ok(None), |it| self.end_after(it)));
+        Box::pin(std::future::ready(end))
     }
 
     fn kill(&mut self) -> BoxFuture<'_, io::Result<String>> {

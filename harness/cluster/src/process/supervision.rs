@@ -2,6 +2,7 @@
 
 use std::io;
 use std::panic::RefUnwindSafe;
+use std::process::ExitStatus;
 use std::sync::Arc;
 
 use tribunal_history::NodeId;
@@ -27,6 +28,13 @@ pub trait Supervision: Send + Sync + RefUnwindSafe {
     /// # Errors
     /// If the supervisor refuses.
     fn set_outage(&self, node: NodeId, program: Option<usize>, to: NodeOutage) -> io::Result<u64>;
+
+    /// Status of the daemons that a program has left behind: `None` while one runs, and success if
+    /// there were none.
+    ///
+    /// # Errors
+    /// If the supervisor refuses.
+    fn end_of_daemons(&self, node: NodeId, program: usize) -> io::Result<Option<ExitStatus>>;
 }
 
 /// Launcher of a node whose processes are under `supervision`, and write to `logs`.

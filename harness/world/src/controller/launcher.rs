@@ -1,7 +1,9 @@
 //! Start of a node's processes as children of the controller.
 
 use std::io;
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
+use std::process::ExitStatus;
 use std::sync::Arc;
 
 use tribunal_cluster::commands::CommandHost;
@@ -26,6 +28,11 @@ impl Supervision for Supervisor {
 
     fn set_outage(&self, node: NodeId, program: Option<usize>, to: NodeOutage) -> io::Result<u64> {
         Request::SetOutage { node, program: program.map(|position| position as u32), to }.ask()
+    }
+
+    fn end_of_daemons(&self, node: NodeId, program: usize) -> io::Result<Option<ExitStatus>> {
+        let member = Member { host: HostId(node.0), program: program as u32 };
+        Ok(Request::EndOfDaemons(member).ask::<Option<i32>>()?.map(ExitStatus::from_raw))
     }
 }
 

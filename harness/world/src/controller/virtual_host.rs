@@ -7,9 +7,9 @@ use tokio::time::Instant;
 use tribunal_cluster::launching::{Machine, Supervision, make_folder, supervised_launcher};
 use tribunal_cluster::observations::Observations;
 use tribunal_cluster::{
-    BoxFuture, ClusterError, Controller, Host, HostSetup, Identity, Ledger, LiveCluster,
-    LiveOptions, MachineOptions, MessageLatency, MessageNetwork, NodeOutage, NodePlacement,
-    ProcessHost, ProcessOptions, ProxiedLinks, SystemPorts, Unsupported, private_network,
+    BoxFuture, ClusterError, Controller, Host, HostSetup, Ledger, LiveCluster, LiveOptions,
+    MachineOptions, MessageLatency, MessageNetwork, NodeOutage, NodePlacement, ProcessHost,
+    ProcessOptions, ProxiedLinks, SystemPorts, Unsupported, private_network,
 };
 use tribunal_history::{Fault, NodeId, Seed};
 use tribunal_netfault::addresses;
@@ -89,7 +89,7 @@ impl VirtualHost {
         let machines = self.machines.as_ref().map(MachineOptions::to_text);
         Request::Open { nodes, machines }.ask::<()>().map_err(broken)?;
         self.nodes = nodes;
-        let ledger = Arc::new(create_ledger()?);
+        let ledger = Arc::new(Ledger::create_for(Controller::of_world(), ROOT.as_ref(), RUN_ID)?);
         let HostSetup { places, links } = match self.options.messages {
             Some(messages) => {
                 let host = self.routing_host(messages, ledger);
@@ -143,14 +143,6 @@ impl VirtualHost {
         }
         Ok(HostSetup { places, links: Box::new(VirtualLinks::default()) })
     }
-}
-
-/// Ledger that ends with the world. Nodes find its owner in their environment, so it must name
-/// nothing of this machine.
-fn create_ledger() -> Result<Ledger, ClusterError> {
-    let process = Identity { pid: std::process::id(), start_time: 0 };
-    let controller = Controller { boot_id: RUN_ID.into(), process, namespace: String::new() };
-    Ledger::create_for(controller, ROOT.as_ref(), RUN_ID)
 }
 
 impl Host for VirtualHost {

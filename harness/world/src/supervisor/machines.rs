@@ -3,7 +3,9 @@
 //! Each node has the `LocalMachine` of a live run, which follows virtual time here. The supervisor
 //! takes the place of its tracer.
 
+mod daemons;
 mod disk_calls;
+mod kernel_names;
 mod machine_thread;
 mod observations;
 mod shared_memory;
@@ -28,7 +30,7 @@ use super::clocks::origin;
 use crate::ids::{SECOND, Time};
 use crate::isolation::folders::bind;
 use crate::layout::{MACHINES, data_of};
-use crate::{GapKind, HostId};
+use crate::{GapKind, HostId, Member};
 use disk_calls::Unfinished;
 use machine_thread::MachineThread;
 use observations::Observer;
@@ -39,14 +41,17 @@ const CLOCKS: [Clock; 2] = [Clock::Wall, Clock::Monotonic];
 /// real seconds, at a virtual time that differs between runs.
 const WRITE_BACK_INTERVAL: Time = SECOND / 2;
 
-/// Machines of all nodes; none if the run has no faults of clocks or disks.
+/// State of the machines that the nodes seem to have.
 pub(super) struct Machines {
     time: Arc<VirtualTime>,
+    /// Empty if the run has no faults of clocks or disks.
     by_host: BTreeMap<HostId, Machine>,
     observer: Option<Observer>,
     /// Time of the latest bytes from each host to each other.
     last_bytes: BTreeMap<(HostId, HostId), Time>,
     next_write_back: Time,
+    daemon_ends: BTreeMap<Member, daemons::DaemonEnd>,
+    names: kernel_names::KernelNames,
 }
 
 impl Default for Machines {
@@ -58,6 +63,8 @@ impl Default for Machines {
             observer: None,
             last_bytes: BTreeMap::new(),
             next_write_back: 0,
+            daemon_ends: BTreeMap::new(),
+            names: kernel_names::KernelNames::default(),
         }
     }
 }

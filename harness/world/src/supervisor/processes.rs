@@ -222,9 +222,12 @@ impl World {
             self.ending.status = Some(status);
         }
         if let Some(parent) = parent {
+            self.note_end(process.member, parent, status);
             self.notice_signal(parent, None);
         }
         self.signal_orphans(&threads);
+        // A timer can end a process between two turns.
+        self.collect_kernel_events();
         status
     }
 

@@ -32,6 +32,7 @@ impl World {
             Request::SetOutage { node, program, to } => {
                 return encode(Ok(self.set_outage(node, program, to)));
             }
+            Request::EndOfDaemons(member) => return encode(Ok(self.end_of_daemons(member))),
             Request::SetLink((from, to), state) => self.network.set_link(self.now, from, to, state),
             Request::Counters((from, to)) => return encode(Ok(self.network.counters(from, to))),
             Request::SetSilent(node, is_silent) => {
@@ -52,6 +53,7 @@ impl World {
         let host = HostId(node.0);
         let processes = self.processes_of(host, program);
         if to.is_down() {
+            self.expect_kills(&processes);
             self.update_machine(host);
             self.note_full_folders(host);
         }

@@ -63,6 +63,7 @@ impl World {
         if let Some(socket) = self.socket_of(call, call.int(0)) {
             return self.socket_call(call, socket);
         }
+        self.note_socket_name(call);
         let events = match call.number {
             libc::SYS_accept | libc::SYS_accept4 => Some(libc::POLLIN),
             libc::SYS_sendfile => Some(libc::POLLOUT),

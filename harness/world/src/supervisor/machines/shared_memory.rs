@@ -29,7 +29,12 @@ impl SharedMemory {
         }
     }
 
-    pub(super) fn note_file(&mut self, thread: Pid, fd: i64) {
+    pub(super) fn has_file(&self, inode: u64) -> bool {
+        self.files.contains(&inode)
+    }
+
+    /// Returns the inode of the file if it is shared memory.
+    pub(super) fn note_file(&mut self, thread: Pid, fd: i64) -> Option<u64> {
         let link = format!("/proc/{thread}/fd/{fd}");
         if self.files.len() < NOTED_MAX
             && fs::read_link(&link).is_ok_and(|path| path.starts_with(SHARED_MEMORY))
@@ -37,7 +42,9 @@ impl SharedMemory {
             && Some(status.dev()) == device(SHARED_MEMORY.as_ref())
         {
             self.files.insert(status.ino());
+            return Some(status.ino());
         }
+        None
     }
 
     pub(super) fn remove_all(&mut self) {
