@@ -81,6 +81,17 @@ fn time_passes_in_a_loop_that_polls_a_file() {
 }
 
 #[test]
+fn a_loop_that_counts_in_memory_is_no_spin() {
+    // The machine code is `lock dec dword [rdi]`, a jump back unless that is 0, and `ret`.
+    let code = "import ctypes as c, mmap, time
+m = mmap.mmap(-1, 4096, prot=7); m.write(bytes.fromhex('f0ff0f75fbc3'))
+count = c.CFUNCTYPE(None, c.c_void_p)(c.addressof(c.c_char.from_buffer(m)))
+began = time.monotonic(); count(c.byref(c.c_int(40_000_000))); print(time.monotonic() - began)";
+    let Some((output, _)) = python(code) else { return };
+    assert!(output.trim().parse::<f64>().unwrap() < 0.001, "{output}");
+}
+
+#[test]
 fn forks_beyond_the_limit_fail_and_are_named() {
     let code = "import os\nfor _ in range(600): os.fork() or os._exit(0)\nprint('all')";
     let Some((output, ending)) = python(code) else { return };

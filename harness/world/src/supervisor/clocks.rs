@@ -36,7 +36,7 @@ struct HostClock {
     /// `None` before the first fault.
     skew: Option<Skew>,
     readings: u64,
-    /// Latest reading of a monotonic clock. Between two calls even a slow one runs at the true rate.
+    /// Latest reading of a monotonic clock. Between calls even a slow one has the true rate.
     floor: i64,
 }
 

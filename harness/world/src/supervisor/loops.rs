@@ -1,6 +1,6 @@
 //! Threads that do not come to their next call: they compute, spin, or wait in the kernel.
 //!
-//! Only real time shows these. A thread must not notice the look at it, or the run would not repeat.
+//! Only real time shows these. A thread must not notice our looks, or the run would not repeat.
 
 use std::fs;
 use std::os::unix::fs::FileTypeExt;
@@ -26,12 +26,15 @@ use crate::sys::tracing;
 const COMPUTING_MAX: Duration = Duration::from_secs(5);
 /// Largest number of instructions in a cycle that is recognised.
 const CYCLE_MAX: usize = 300;
+/// Number of times that a cycle must repeat. A counter in memory shows only in the flags.
+const LAPS: usize = 16;
+const ARITHMETIC_FLAGS: u64 = 0x8d5;
 /// Instruction that would show the flag of single steps to the program.
 const PUSHF: u8 = 0x9c;
 
-/// Registers and top of the stack.
+/// General registers with the flags, floating-point registers, and top of the stack.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct State([u64; 17], Option<[u64; 64]>);
+struct State([u64; 18], ([u32; 64], [u32; 32]), Option<[u64; 64]>);
 
 impl World {
     /// Waits for the thread that runs its own code.
@@ -94,7 +97,8 @@ impl World {
             }
         }
         let least = (0..cycle.len()).min_by_key(|it| &cycle[*it])?;
-        (0..least).try_for_each(|_| self.step(id).map(drop))
+        let mut expected = cycle.iter().cycle().skip(1).take(LAPS * cycle.len() + least);
+        expected.try_for_each(|state| (self.step(id)? == *state).then_some(()))
     }
 
     fn step(&mut self, id: Pid) -> Option<State> {
@@ -107,11 +111,17 @@ impl World {
         // A fault comes again when the thread goes on.
         (self.await_stop(id) == Stop::Signal(libc::SIGTRAP)).then_some(())?;
         let it = ptrace::getregs(id).ok()?;
+        let floats = ptrace::getregset::<ptrace::regset::NT_PRFPREG>(id).ok()?;
+        let flags = it.eflags & ARITHMETIC_FLAGS;
         let registers = [
             it.rip, it.rax, it.rbx, it.rcx, it.rdx, it.rsi, it.rdi, it.rbp, it.rsp, it.r8, it.r9,
-            it.r10, it.r11, it.r12, it.r13, it.r14, it.r15,
+            it.r10, it.r11, it.r12, it.r13, it.r14, it.r15, flags,
         ];
-        Some(State(registers, Memory(id).words(scratch(&it, 0)).ok()))
+        Some(State(
+            registers,
+            (floats.xmm_space, floats.st_space),
+            Memory(id).words(scratch(&it, 0)).ok(),
+        ))
     }
 
     /// Lets an interrupted thread rest, longer each time and for about a second at most.

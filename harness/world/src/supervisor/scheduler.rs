@@ -53,17 +53,22 @@ impl Scheduler {
 impl World {
     /// Runs threads until the first process ends or the world fails.
     pub(super) fn run(&mut self, limit: Time) {
+        let mut had_turn = false;
         while self.ending.status.is_none() && self.may_go_on() {
             if let Some(signal) = own_signals::take_interrupt() {
                 self.send_signal(self.first, signal);
             }
             self.catch_up();
-            self.collect_kernel_events();
-            self.collect_fifo_openers();
+            // Only a turn changes real files, and most rounds just move a packet.
+            if std::mem::take(&mut had_turn) {
+                self.collect_fifo_openers();
+                self.collect_kernel_events();
+            }
             if self.now > limit {
                 return self.fail(format!("the run has not ended in {} virtual s", limit / SECOND));
             } else if let Some(thread) = self.next_thread() {
                 self.take_turn(thread);
+                had_turn = true;
             } else if let Some(next) = self.next_event().filter(|it| *it <= limit) {
                 self.now = self.now.max(next);
             } else {

@@ -1,6 +1,7 @@
 //! Texts for the files of `/proc` and `/sys` whose real contents differ between runs.
 
-use std::fs;
+use std::fs::File;
+use std::io::Read;
 
 use nix::unistd::Pid;
 use tribunal_history::Random;
@@ -13,6 +14,8 @@ use crate::supervisor::World;
 use crate::supervisor::call::Call;
 use crate::supervisor::clocks::origin;
 
+/// Number of bytes that are read of a real file.
+const TEXT_MAX: u64 = 1 << 20;
 /// Pages that every process seems to have mapped, and to have in memory.
 const PAGES: (u64, u64) = (65_536, 8_192);
 
@@ -117,7 +120,10 @@ fn device_file(name: &str, path: &str) -> Option<String> {
 }
 
 fn read(path: &str) -> Option<String> {
-    Some(String::from_utf8_lossy(&fs::read(path).ok()?).into_owned())
+    // These files tell no size, so `fs::read` would begin with many tiny reads.
+    let mut bytes = Vec::with_capacity(4096);
+    File::open(path).ok()?.take(TEXT_MAX).read_to_end(&mut bytes).ok()?;
+    Some(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Replaces values in lines of the form `name: value`.
