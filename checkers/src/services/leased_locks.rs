@@ -188,9 +188,12 @@ fn two_holders(key_calls: KeyCalls<'_>, first: &Hold, second: &Hold) -> KeyViola
         true => format!("its lease lasted until it gave the lock up in {end}"),
         false => format!("the lease that {end} confirmed lasted until then"),
     };
+    // The overlap in the headline must follow from these times.
+    let [from, first_end, second_end] = [second.from, first.until, second.until]
+        .map(|at| format!("{:.3} s", at.to_duration().as_secs_f64()));
     let argument = vec![
-        format!("{one} holds {lock} until {}: {reason}", first.until),
-        format!("{other} was granted the same lock at {}", second.from),
+        format!("{one} holds {lock} until {first_end}: {reason}"),
+        format!("{other} was granted the same lock at {from}, and holds it until {second_end}"),
     ];
     let both = first.until.min(second.until).since(second.from);
     let headline = format!("let two clients hold {lock} for {both}, although both leases lasted");

@@ -83,3 +83,13 @@ fn a_sleeping_holder_loses_an_update_unless_it_is_refused() {
     let cause = "  the lease of A ended at 1.00 s, but the store accepted F with its old token 5;";
     assert_eq!((witness.operations.len(), &*witness.argument()[0]), (6, cause));
 }
+
+#[test]
+fn the_counterexample_has_both_ends_of_the_overlap() {
+    let calls =
+        [FIRST, (1, [200, 300], EXCLUSIVE, GRANTED), (1, [420, 430], "release 1 null", "info")];
+    let finding = assert_finds(&Exclusive, &calls, &["two holders"]);
+    assert!(finding.summary.contains("for 120 ms"), "{}", finding.summary);
+    let words = finding.witness.unwrap().words.join(" ");
+    assert!(words.contains("at 0.300 s, and holds it until 0.420 s"), "{words}");
+}
