@@ -9,5 +9,8 @@ pub use crate::violation::extent::ending::Ending;
 pub(crate) use listed::{LISTED_MAX, sentences};
 pub use listed::{ListedFinding, Novelty};
 pub use signature::{Damage, Persistence, Signature};
-pub use stored::{Sighting, is_known, mark_known, set_status_apart, status_apart, unmark_known};
+pub use stored::{
+    Sighting, is_known, is_unsearched, mark_known, mark_unsearched, mark_worse_than_known,
+    set_status_apart, status_apart, unmark_known,
+};
 pub(crate) use stored::{is_of_comparison, unmarked_details};

@@ -55,6 +55,14 @@ pub struct Passed {
     pub took: Nanos,
 }
 
+impl Passed {
+    /// Time of the whole batch, in which runs may overlap; their `sum` if it was not recorded.
+    #[doc(hidden)]
+    pub fn took_or(&self, sum: Nanos) -> Nanos {
+        if self.runs > 0 || self.took > Nanos::ZERO { self.took } else { sum }
+    }
+}
+
 /// Missing runs. A batch with a gap is never valid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
@@ -86,7 +94,8 @@ pub struct BatchRun {
     pub report: Option<String>,
 }
 
-/// Number of runs with each status, and their totals.
+/// Number of runs with each status, and their totals. A run with only known violations also counts
+/// for its status apart from them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Tally {
     pub(crate) runs: u64,
@@ -121,6 +130,9 @@ impl Tally {
                 RunStatus::Invalid => {
                     tally.invalid += 1;
                     tally.known += u64::from(status_apart(line).is_some());
+                    let beside = RunStatus::beside_known(line);
+                    tally.harness += u64::from(beside == Some(RunStatus::HarnessError));
+                    tally.unknown += u64::from(beside == Some(RunStatus::Unknown));
                 }
                 RunStatus::HarnessError => tally.harness += 1,
                 RunStatus::Unknown => tally.unknown += 1,
@@ -222,7 +234,7 @@ impl Batch {
     pub(crate) fn has_tested_nothing(&self) -> bool {
         let tally = self.tally();
         let says_so = |row: &Check| row.kind() == GateKind::Conclusive && row.has_failed();
-        tally.unknown + tally.harness == tally.runs
+        tally.invalid == 0 && tally.unknown + tally.harness == tally.runs
             || self.coverage.iter().any(says_so)
             || !self.parts.is_empty() && self.parts.iter().all(Part::has_tested_nothing)
     }
@@ -247,8 +259,8 @@ impl Batch {
             tally.runs += self.passed.runs;
             tally.operations = tally.operations.saturating_add(self.passed.operations);
             tally.faults = tally.faults.saturating_add(self.passed.faults);
-            tally.took = self.passed.took;
         }
+        tally.took = self.passed.took_or(tally.took);
         tally
     }
 

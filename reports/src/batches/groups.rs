@@ -68,6 +68,8 @@ impl<'a> Group<'a> {
         let line = &self.example().line;
         let words = match self.shown_status {
             ShownStatus::Missed => &[],
+            // The counterexample is not what fails such a run.
+            _ if RunStatus::beside_known(line).is_some() => &[],
             // An invariant has no counterexample, but its finding says what happened.
             ShownStatus::Status(RunStatus::Invalid) if line.words.is_empty() => {
                 let finding = line.points.first().map(|point| &point.words);
@@ -170,7 +172,7 @@ impl Batch {
     }
 
     /// Groups of failed runs, the worst first, and then a group for each missed threshold. Failures
-    /// under different nemeses can be in one group.
+    /// under different nemeses can be in one group. Known findings come last.
     pub(crate) fn groups(&self) -> Vec<Group<'_>> {
         let (tested, shrunk) = self.tested_and_shrunk();
         let mut groups: Vec<Group<'_>> = Vec::new();
@@ -194,7 +196,11 @@ impl Batch {
                 groups[at].runs.push(*run);
             }
         }
-        groups.sort_by_cached_key(|group| group.shown_status.severity());
+        groups.sort_by_cached_key(|group| {
+            let is_known = group.shown_status == ShownStatus::Status(RunStatus::Invalid)
+                && status_apart(&group.runs[0].line).is_some();
+            (is_known, group.shown_status.severity())
+        });
         let totals = Totals::of(self, &tested);
         for group in &mut groups {
             group.runs.sort_by_cached_key(|run| {
@@ -274,12 +280,16 @@ fn failures(line: &RunLine) -> Vec<(ShownStatus, GroupKey)> {
     let group = |shown_status: ShownStatus, kind, error| {
         (shown_status, (shown_status.severity(), subject(line), kind, error))
     };
-    let status = ShownStatus::Status(RunStatus::of_line(line));
+    let status = ShownStatus::Status(failing_status(line));
     let own =
         (status != ShownStatus::PASSED).then(|| group(status, kind(line), harness_error(line)));
     let thresholds: BTreeSet<_> = missed(line).map(|(name, _)| clean(name, 100)).collect();
     let thresholds = thresholds.into_iter().map(|it| group(ShownStatus::Missed, it, String::new()));
     own.into_iter().chain(thresholds).collect()
+}
+
+fn failing_status(line: &RunLine) -> RunStatus {
+    RunStatus::beside_known(line).unwrap_or(RunStatus::of_line(line))
 }
 
 /// Identity of the run with this name in the cell of `line`. Shrinking keeps the cell.
@@ -301,7 +311,7 @@ fn subject(line: &RunLine) -> Subject {
 /// Error text of a run whose harness failed. Digits are left out, because they differ between runs
 /// with the same error. Empty for other runs.
 fn harness_error(line: &RunLine) -> String {
-    if RunStatus::of_line(line) != RunStatus::HarnessError {
+    if failing_status(line) != RunStatus::HarnessError {
         return String::new();
     }
     clean(&line.sentence, 200).split(|c: char| c.is_ascii_digit()).collect()
@@ -328,6 +338,9 @@ fn common_cell(runs: &[&BatchRun]) -> (String, bool) {
 /// Kind of failure of the run's worst checker or gate, as an identifier without parts that depend
 /// on the seed. Empty for a harness error, which the status already shows.
 fn kind(line: &RunLine) -> String {
+    if let Some(status) = RunStatus::beside_known(line) {
+        return format!("{} beside a known finding", status.word().to_lowercase());
+    }
     let worst = line.points.first().map_or("", |point| point.kind.as_str());
     match (RunStatus::of_line(line), worst) {
         (RunStatus::HarnessError, _) => String::new(),

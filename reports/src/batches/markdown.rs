@@ -133,7 +133,7 @@ fn push_cells(out: &mut String, batch: &Batch) {
     if cells.is_empty() {
         return;
     }
-    out.push_str("| Cell | Runs | ✗ | ! | ? | Operations | Faults | Time |\n");
+    out.push_str("| Cell | Runs | ✗ | ! | ? | Operations | Faults | Sum of times |\n");
     out.push_str("|---|---:|---:|---:|---:|---:|---:|---:|\n");
     let count = cells.len();
     for (name, lines) in cells.into_iter().take(CELLS_MAX) {

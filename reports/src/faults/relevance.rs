@@ -46,15 +46,39 @@ impl<'a, 'b> RelevantFaults<'a, 'b> {
     pub(crate) fn suspects(&self) -> impl Iterator<Item = &'a FaultView<'b>> {
         self.faults.iter().copied().take(self.suspected)
     }
+
+    /// Faults that may be responsible for a violation at `at` whose first case was at `onset`, in
+    /// order of time: the suspects, those around earlier cases, and all that erased state. Empty if
+    /// experiments have decided.
+    pub(crate) fn possible_causes<'c, 'd>(
+        &self,
+        trial: &Trial,
+        all: &'c [FaultView<'d>],
+        (onset, at): (Option<Nanos>, Nanos),
+    ) -> Vec<&'c FaultView<'d>> {
+        let is_possible = |fault: &&FaultView<'_>| {
+            let id = fault.record.planned.id;
+            let is_near = match self.faults.iter().position(|it| it.record.planned.id == id) {
+                Some(rank) => rank < self.suspected,
+                None => !is_mild(fault) && onset.is_some_and(|it| acts_within(fault, (it, at))),
+            };
+            self.evidence == Evidence::Time
+                && trial.removals.iter().all(|it| it.removed != Removed::Fault(id))
+                && acts_within(fault, (Nanos::ZERO, at))
+                && (is_near || erases(fault))
+        };
+        let mut possible: Vec<_> = all.iter().filter(is_possible).collect();
+        possible.sort_by_key(|it| it.began);
+        possible
+    }
 }
 
-/// Whether the fault only disturbs packets or slows a disk, which often lasts for a whole run, or
-/// is a power cut that discarded nothing.
+/// Whether the fault only disturbs packets or slows a disk, which often lasts for a whole run.
 pub(crate) fn is_mild(fault: &FaultView<'_>) -> bool {
     match fault.record.resolved.as_ref().map(|it| it.kind) {
         Some(FaultKind::Link(LinkFault::Packet(packets))) => !packets.may_stall(),
         Some(FaultKind::Disk(DiskFault::Slow { .. })) => true,
-        _ => Unsynced::of(fault.record) == Unsynced::Nothing,
+        _ => false,
     }
 }
 
@@ -106,7 +130,9 @@ pub(crate) fn relevant_faults<'a, 'b>(
     };
     chosen.sort_by_cached_key(|it| {
         let class = (is_timely(it), !is_mild(it), !is_bystander(it));
-        std::cmp::Reverse((class, is_met(it), touches(it, nodes), it.began))
+        // A power cut that discarded nothing has still ended a process.
+        let may_discard = Unsynced::of(it.record) != Unsynced::Nothing;
+        std::cmp::Reverse((class, may_discard, is_met(it), touches(it, nodes), it.began))
     });
     let is_suspect = |it: &FaultView<'_>| {
         evidence == Evidence::Needed

@@ -50,6 +50,8 @@ pub(crate) struct Partitions {
     pub(crate) omitted: usize,
     /// First partition in which a side served nothing. Its clients wait, so totals can hide it.
     unserved: Option<String>,
+    /// Whether the first violation showed outside the partitions, and after other faults.
+    has_other_suspect: bool,
 }
 
 /// Totals of a run; all zero if no partition was in force. O(n log n + partitions × operations
@@ -97,6 +99,7 @@ impl Partitions {
         let about_data = trial.violations().filter(|it| !ABOUT_TIME.contains(&&*it.anomaly));
         let violated = about_data.map(|it| it.at.unwrap_or(Nanos::MAX)).min();
         all.totals.violations = violated.is_some_and(|at| at >= first).into();
+        all.has_other_suspect = violated.is_some_and(|at| has_other_suspect(faults, at));
         let mut counted: Vec<(Call, u64)> = dropped::calls(&record.history).collect();
         counted.sort_by_key(|(call, _)| call.invoked_at);
         let served = |(from, until): (Nanos, Nanos), nodes: Option<&[NodeId]>| {
@@ -227,13 +230,23 @@ impl Partitions {
             (GivenUp::Consistency, Some(name)) => (GivenUp::Both, but(name)),
             (given_up, _) => (given_up, String::new()),
         };
+        let (partitions, shares) =
+            (counted(totals.partitions, "partition", "partitions"), shares.join(", "));
+        if self.has_other_suspect && totals.violations > 0 && during.stale == 0 {
+            return Some(format!("During {partitions} the system served {shares}{but}."));
+        }
+        let given_up = given_up.words();
         Some(format!(
-            "During {} the system gave up {}: it served {}{but}{stale}.",
-            counted(totals.partitions, "partition", "partitions"),
-            given_up.words(),
-            shares.join(", ")
+            "During {partitions} the system gave up {given_up}: it served {shares}{but}{stale}."
         ))
     }
+}
+
+fn has_other_suspect(faults: &[FaultView<'_>], at: Nanos) -> bool {
+    let earlier = faults.iter().filter(|it| it.fate == Fate::Installed && it.began <= Some(at));
+    let (cuts, others): (Vec<_>, Vec<_>) =
+        earlier.partition(|it| it.family == FaultFamily::Partition);
+    !others.is_empty() && !cuts.iter().any(|cut| cut.acts_at(at))
 }
 
 pub(crate) fn percent(served: Served) -> String {

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_history::Trial;
 
 use super::Sighting;
+use super::stored::is_worse_than_known;
 use crate::text::{clean, counted};
 
 /// Largest number of findings that an output lists.
@@ -91,8 +92,12 @@ impl ListedFinding {
 
 /// Sentences about the new and known findings of a run.
 pub(crate) fn sentences(trial: &Trial) -> impl Iterator<Item = String> {
-    Sighting::of_trial(trial).take(LISTED_MAX).map(|Sighting { title, note }| match note {
-        Some(note) => format!("Known finding: {} ({}).", clean(&title, 400), clean(&note, 300)),
-        None => format!("New finding: {}.", clean(&title, 400)),
-    })
+    let caution = "The counterexample may show a known finding. The run fails because no entry \
+                   covers its damage, or that it lasts.";
+    let listed =
+        Sighting::of_trial(trial).take(LISTED_MAX).map(|Sighting { title, note }| match note {
+            Some(note) => format!("Known finding: {} ({}).", clean(&title, 400), clean(&note, 300)),
+            None => format!("New finding: {}.", clean(&title, 400)),
+        });
+    listed.chain(is_worse_than_known(trial).then(|| caution.to_owned()))
 }

@@ -6,6 +6,8 @@ use tribunal_history::{Check, Finding, Point, RunLine, Status, Trial, Verdict};
 const KNOWN: &str = "known finding";
 const NEW: &str = "new finding";
 const APART: &str = "exit code apart from known findings";
+const UNSEARCHED: &str = "known findings may hide others";
+const WORSE: &str = "worse than a known finding";
 const KNOWN_DETAIL: &str = "this is a known finding";
 
 /// A finding that a run had. Runs have none unless a file of known findings was read.
@@ -79,16 +81,35 @@ pub fn status_apart(line: &RunLine) -> Option<Status> {
 
 /// Records the result of [`status_apart`].
 pub fn set_status_apart(line: &mut RunLine, status: Status) {
-    let words = status.code().to_string();
-    line.points.push(Point {
-        name: APART.into(),
-        verdict: Verdict::Valid,
-        kind: APART.into(),
-        words,
-    });
+    line.points.push(point(APART, status.code().to_string()));
+}
+
+/// Whether the search behind the known violations of a run was incomplete.
+pub fn is_unsearched(line: &RunLine) -> bool {
+    line.points.iter().any(|point| point.kind == UNSEARCHED)
+}
+
+/// Records the result of [`is_unsearched`].
+pub fn mark_unsearched(line: &mut RunLine) {
+    line.points.push(point(UNSEARCHED, String::new()));
+}
+
+fn point(kind: &str, words: String) -> Point {
+    Point { name: kind.into(), verdict: Verdict::Valid, kind: kind.into(), words }
+}
+
+/// Records that the first violation is new only by the damage or the course of its run.
+pub fn mark_worse_than_known(trial: &mut Trial) {
+    let (figure, remedy) = Default::default();
+    trial.health.push(Check { name: WORSE.into(), passed: None, figure, remedy, shared: false });
+}
+
+/// See [`mark_worse_than_known`].
+pub(super) fn is_worse_than_known(trial: &Trial) -> bool {
+    trial.health.iter().any(|row| row.name == WORSE)
 }
 
 /// Whether a point of this kind, or a row of this name, is one of this module, and no check.
 pub(crate) fn is_of_comparison(kind: &str) -> bool {
-    [KNOWN, NEW, APART].contains(&kind)
+    [KNOWN, NEW, APART, UNSEARCHED, WORSE].contains(&kind)
 }

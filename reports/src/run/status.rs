@@ -2,6 +2,8 @@
 
 use tribunal_history::{RunLine, Status, Trial};
 
+use crate::known::status_apart;
+
 /// Status that every report shows first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RunStatus {
@@ -32,6 +34,11 @@ impl RunStatus {
 
     pub(crate) fn of_line(line: &RunLine) -> RunStatus {
         Status::of_line(line).into()
+    }
+
+    /// Status that fails a run although all its violations are known.
+    pub(crate) fn beside_known(line: &RunLine) -> Option<RunStatus> {
+        status_apart(line).map(RunStatus::from).filter(|it| *it != RunStatus::Valid)
     }
 
     /// Sort key: the worst status has the lowest number.

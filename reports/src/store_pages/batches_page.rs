@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use askama::Template;
+use tribunal_history::Nanos;
 
 use super::catalog::{
     Activity, BatchRuns, Catalog, ListedBatch, ListedCampaign, ListedRun, batch_started,
@@ -102,10 +103,8 @@ pub(super) fn batch_row(batch: &ListedBatch, runs: &[&ListedRun], site: Site) ->
     let missed = runs.iter().filter(|run| !run.line.missed_thresholds.is_empty()).count() as u64;
     remarks.extend((missed > 0).then(|| counted(missed, "run", "runs") + " missed a threshold"));
     remarks.extend((has_ended && !batch.missing.is_empty()).then(|| clean(&batch.missing, 200)));
-    let took = match batch.passed.runs {
-        0 => runs.iter().fold(batch.passed.took, |sum, run| sum + run.line.duration),
-        _ => batch.passed.took,
-    };
+    let took =
+        batch.passed.took_or(runs.iter().fold(Nanos::ZERO, |sum, run| sum + run.line.duration));
     let conditions = [clean(&batch.subject.cluster, 30), batch.subject.planted()];
     // Batches of different stores may have the same id, so the search names the store.
     let own = Filter { batch: batch.id.clone(), search: batch.place.clone(), ..Filter::default() };

@@ -10,6 +10,7 @@ use crate::faults::relevance::{
 };
 use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView};
+use crate::known::is_known;
 use crate::text::{clean, counted, listed, seconds};
 use crate::violation::answer::Answer;
 use crate::violation::extent::named_nodes;
@@ -37,16 +38,15 @@ pub(crate) struct Cause {
     pub(crate) interval: Option<(Nanos, Nanos)>,
 }
 
-/// Violation that reports show first: one that the claim does not allow, if there is any, and one
-/// with a counterexample, if possible.
+/// Violation that reports show first: one that the claim does not allow, if there is any, and if
+/// possible one that is no known finding and has a counterexample.
 pub fn first_violation(trial: &Trial) -> Option<&Finding> {
     let is_unexpected = trial.findings.iter().any(|it| it.verdict == Verdict::Invalid);
     let count = match is_unexpected {
         true => trial.violations().count() - trial.expected.len(),
         false => trial.expected.len(),
     };
-    let first = |wanted: fn(&&Finding) -> bool| trial.violations().take(count).find(wanted);
-    first(|it| it.witness.is_some()).or_else(|| first(|_| true))
+    trial.violations().take(count).min_by_key(|it| (is_known(it), it.witness.is_none()))
 }
 
 impl Cause {
@@ -89,7 +89,7 @@ impl Cause {
             faults: relevant.faults.iter().map(|fault| fault.record.planned.id).collect(),
             circumstances: match is_untested && story.precedes_faults {
                 true => String::new(),
-                false => circumstances(&relevant, finding, at),
+                false => circumstances(&relevant, &story.possible_causes, finding, at),
             },
             story,
             interval: at.map(|at| (beginning(finding, at), at)),
@@ -216,10 +216,10 @@ fn fault_text(
             let healed = healed.filter_map(|it| Some((it.ended.filter(|end| *end <= at)?, it)));
             match healed.max_by_key(|(ended, _)| *ended) {
                 Some((ended, last)) => format!(
-                    "none at that time; the last was {} on {}, healed {} earlier",
+                    "none at that time; the last was {} on {}, healed at {}",
                     last.name,
                     last.resolved,
-                    at.since(ended)
+                    seconds(ended)
                 ),
                 None => format!("none had an effect before {}", seconds(at)),
             }
@@ -247,6 +247,7 @@ fn message_text(trial: &Trial, record: &Record) -> Option<String> {
 
 fn circumstances(
     relevant: &RelevantFaults<'_, '_>,
+    possible: &[FaultId],
     finding: &Finding,
     at: Option<Nanos>,
 ) -> String {
@@ -265,6 +266,11 @@ fn circumstances(
         .suspects()
         .filter(|it| class(it) == class(first) || (erases(it) && !is_tested))
         .collect();
+    let is_crowded = rivals.len() > HEADLINED_MAX && !is_tested;
+    // Nothing speaks for the last two of them.
+    if is_crowded && rivals.iter().all(|it| is_over(it)) {
+        return ", after several faults".into();
+    }
     let mut text = String::new();
     for (over, word) in [(false, " under"), (true, ", after")] {
         let named = rivals.iter().take(HEADLINED_MAX).filter(|it| is_over(it) == over);
@@ -273,7 +279,8 @@ fn circumstances(
             text += &format!("{word} {}", listed(&names));
         }
     }
-    if rivals.len() > HEADLINED_MAX && !is_tested {
+    let is_left_out = |id: &FaultId| rivals.iter().all(|it| it.record.planned.id != *id);
+    if is_crowded || possible.iter().any(is_left_out) {
         text += ", among other faults";
     }
     text

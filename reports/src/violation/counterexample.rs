@@ -140,7 +140,10 @@ fn counterexample(
     faults: &[FaultView<'_>],
 ) -> Counterexample {
     let subject = clean(&finding.subject, 60);
-    let heading = if subject.is_empty() { clean(&finding.checker, 60) } else { subject };
+    let mut heading = if subject.is_empty() { clean(&finding.checker, 60) } else { subject };
+    if crate::known::is_known(finding) {
+        heading += " (known finding)";
+    }
     let (svg, width) = swimlanes::draw(number, &clean(&finding.summary, 240), witness, faults);
     Counterexample {
         number,

@@ -254,7 +254,7 @@ fn shown_operations(
     trial: &Trial,
     (from, until): (Nanos, Nanos),
 ) -> Vec<(String, &WitnessOperation)> {
-    let witness = trial.violations().find_map(|it| it.witness.as_ref());
+    let witness = crate::first_violation(trial).and_then(|it| it.witness.as_ref());
     let Some(witness) = witness else { return Vec::new() };
     let touches = |operation: &WitnessOperation| {
         operation.invoked <= until && operation.completed.is_none_or(|end| end >= from)

@@ -8,7 +8,7 @@ mod last_case;
 mod role_text;
 
 use tribunal_history::{
-    EventKindName, Finding, Function, History, Nanos, NodeId, Record, Trial, Witness,
+    EventKindName, FaultId, Finding, Function, History, Nanos, NodeId, Record, Trial, Witness,
 };
 
 use crate::faults::relevance::{RelevantFaults, beginning};
@@ -33,6 +33,8 @@ pub(crate) struct Story {
     pub(crate) covers_staleness: bool,
     /// Whether wrong answers began before the first fault.
     pub(crate) precedes_faults: bool,
+    /// See [`RelevantFaults::possible_causes`].
+    pub(crate) possible_causes: Vec<FaultId>,
     /// Addition to a headline that would mislead, because a checker sees only its counterexample.
     pub(crate) correction: &'static str,
 }
@@ -71,6 +73,9 @@ impl Story {
             Scene { actors, from: beginning(finding, at), at }
         });
         let scene = scene.as_ref();
+        let possible =
+            scene.map(|it| relevant.possible_causes(trial, faults, (extent.from, it.at)));
+        let possible = possible.unwrap_or_default();
         let two_leaders = scene
             .and_then(|scene| role_text::two_leaders(record, scene, trial.plan.cluster == "sim"));
         let are_all_wrong = match extent.symptom {
@@ -90,10 +95,12 @@ impl Story {
             "fatal log line" => extent_text::fatal_lines(record),
             // The headline has the checker's own count.
             _ if finding.checker == "bank" && extent.symptom == Symptom::NotCounted => None,
-            _ => extent_text::sentence(&extent, precedes_faults),
+            _ => extent_text::sentence(&extent, finding.witness.as_ref(), precedes_faults),
         };
         let sentences = [
-            scene.and_then(|it| fault_text::sentence(it, faults, relevant, trial.plan.nodes)),
+            scene.and_then(|it| {
+                fault_text::sentence(it, faults, relevant, &possible, trial.plan.nodes)
+            }),
             two_leaders.clone().or_else(|| role_text::role(record, scene?)),
             (!answers.is_empty()).then(|| answers.join(", and ")),
             reach.map(|text| text + &last_case.unwrap_or_default()),
@@ -103,6 +110,7 @@ impl Story {
             has_two_leaders: two_leaders.is_some(),
             covers_staleness: matches!(extent.symptom, Symptom::Stale(_) | Symptom::Lost),
             precedes_faults,
+            possible_causes: possible.iter().map(|it| it.record.planned.id).collect(),
             correction: correction(finding, &extent),
         }
     }
@@ -139,7 +147,10 @@ fn steps(witness: &Witness, extent: &Extent, history: &History) -> Vec<Step> {
     let change =
         missed.or(last_change_before(witness, &witness.operations[last]).filter(is_current));
     let others = (0..witness.operations.len()).filter(|it| *it != last);
-    let other = change.or(others.max_by_key(|it| {
+    // A cycle goes back in time at the edge that leaves its last transaction.
+    let edge = witness.cycle().into_iter().find(|it| it.from == Witness::name(last));
+    let next = edge.and_then(|edge| others.clone().find(|it| Witness::name(*it) == edge.to));
+    let other = change.or(next).or(others.max_by_key(|it| {
         let operation = &witness.operations[*it];
         let function = history.numbered(operation.index).map(|it| it.function);
         (operation.completed.is_some(), function == Some(Function::Acquire))

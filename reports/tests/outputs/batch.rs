@@ -1,7 +1,7 @@
 //! Outputs for many runs: table, page, Markdown, and the files for continuous integration.
 
 use quick_junit::{NonSuccessKind, Report, TestCaseStatus};
-use tribunal_history::{Check, Nanos, Record, RunLine, RunState, Seed, Trial, Verdict};
+use tribunal_history::{Check, Nanos, Record, RunLine, RunState, Seed, Status, Trial, Verdict};
 use tribunal_reports::{
     Batch, BatchRun, Ending, Gap, Part, Passed, Style, annotations, batch_junit, batch_markdown,
     batch_table, junit, render_batch_html, run_line,
@@ -357,4 +357,32 @@ fn a_violation_has_its_explanation_and_its_command() {
     assert_eq!(ty.as_ref().map(|it| it.as_str()), Some("linearizable/stale-read"));
     let text = description.as_ref().expect("a description").as_str();
     assert!(text.contains("Let:") && text.contains("repeat: tribunal run"), "{text}");
+}
+
+#[test]
+fn a_known_finding_hides_no_harness_error_in_a_table() {
+    let known = |seed, apart| {
+        let mut line = line(&synthetic::invalid(20, 1), seed, 1);
+        tribunal_reports::known::set_status_apart(&mut line, apart);
+        line
+    };
+    for (broken, what) in [
+        (known(2, Status::Harness), "harness error beside a known finding, 1 of "),
+        (line(&synthetic::harness_error(), 2, 3), "HARNESS ERROR, 1 of "),
+    ] {
+        let runs = [known(1, Status::Valid), broken].map(|line| BatchRun { line, report: None });
+        let mut batch = Batch { runs: runs.into(), ..Batch::default() };
+        batch.parts = vec![Part::new("night", None, &batch)];
+        let table = batch_table(&batch, Style::PLAIN);
+        assert!(table.contains("the harness broke in 1") && table.contains(what), "{table}");
+    }
+}
+
+#[test]
+fn a_batch_shows_its_own_time_if_it_has_one() {
+    let run = |seed| BatchRun { line: line(&synthetic::valid(20, 1), seed, 0), report: None };
+    let mut batch = Batch { runs: vec![run(1), run(2)], ..Batch::default() };
+    assert!(batch_table(&batch, Style::PLAIN).contains("faults in 62.4 s"));
+    batch.passed.took = Nanos::from_millis(33_500);
+    assert!(batch_table(&batch, Style::PLAIN).contains("faults in 33.5 s"));
 }

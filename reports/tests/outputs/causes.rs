@@ -94,3 +94,14 @@ fn a_fault_during_operations_that_are_not_shown_is_named() {
     (witness.core, witness.operations[0].index) = (500, 0);
     assert!(fault_line(&run).contains("#99"), "{}", fault_line(&run));
 }
+
+#[test]
+fn a_known_counterexample_yields_to_a_new_violation() {
+    let (mut trial, record) = synthetic::invalid(20, 200);
+    let mut new = trial.findings[0].clone();
+    new.witness = None;
+    tribunal_reports::known::mark_known(&mut trial.findings[0]);
+    trial.findings.insert(0, new.clone());
+    assert_eq!(first_violation(&trial), Some(&new));
+    assert!(tribunal_reports::render_html(&trial, &record).contains("key 17 (known finding)"));
+}

@@ -177,18 +177,25 @@ fn a_background_delay_is_not_in_the_headline() {
     run.fault(FaultFamily::Kill, FaultKind::Kill, [1, 2]);
     run.tells(&[": stale read\n", "kill #2 took n1 and n2 down"], &[]);
     run.fault(FaultFamily::Kill, FaultKind::Kill, [5, 6]);
-    run.tells(&["stale read, after kill #3\n", "not shown to be the cause"], &[]);
+    run.tells(
+        &[
+            "after kill #3, among other faults\n",
+            "kill #2 at 1.000 s also came",
+            "not shown to be the cause",
+        ],
+        &[],
+    );
 }
 
 #[test]
-fn only_a_power_cut_that_discarded_data_is_in_the_headline() {
+fn a_power_cut_that_discarded_data_is_named_first() {
     let mut run = Run::new("stale read", STALE);
     for (span, lost) in [([4, 5], "12 bytes discarded: wal"), ([6, 7], "nothing discarded")] {
         let evidence = format!("n1: killed, nothing discarded; n2: killed, {lost}");
         run.fault(FaultFamily::Power, FaultKind::Power, span).injection =
             Some(Injection::Installed(evidence));
     }
-    run.tells(&["stale read, after power #1\n", "(n2: 12 bytes discarded: wal)"], &[]);
+    run.tells(&["stale read, after power #1 and power #2\n", "(n2: 12 bytes discarded: wal)"], &[]);
 }
 
 #[test]
@@ -334,4 +341,61 @@ fn an_ending_is_open_until_the_stale_node_reads_again() {
         let is_wrong = Ending::of(&trial, &history, &trial.findings[0]).is_wrong;
         assert_eq!((Ending::is_open(&trial, &history, &trial.findings[0]), is_wrong), expected);
     }
+}
+
+#[test]
+fn a_headline_picks_none_of_three_power_cuts() {
+    let mut run = Run::new("lost element", "3 n1 add 0 1 1 !; 25 n1 read 0 null [] !");
+    for at in [4, 8, 12] {
+        run.fault(FaultFamily::Power, FaultKind::Power, [at, at + 1]);
+    }
+    run.tells(&["element, after several faults\n", "power #1 at 4.000 s also came before"], &[]);
+}
+
+#[test]
+fn the_fault_of_an_earlier_case_is_told() {
+    let with = |result| {
+        let steps = format!(
+            "3 n1 add 1 2 2; 9 n1 add 0 1 1 !; 25 n1 read 0 0 [] !; 26 n1 read 1 0 {result}"
+        );
+        let mut run = Run::new("lost element", &steps);
+        run.fault(FaultFamily::Pause, FaultKind::Pause, [2, 4]);
+        run.fault(FaultFamily::Pause, FaultKind::Pause, [10, 11]);
+        run
+    };
+    with("[2]").tells(&["after pause #2\n"], &["pause #1"]);
+    with("[]").tells(&["after pause #2, among other faults\n", "pause #1 at 2.000 s"], &[]);
+}
+
+#[test]
+fn a_count_that_lacks_the_counterexample_says_so() {
+    let steps =
+        format!("1 n2 read 5 null 1 !; 2 n1 read 5 null null !; {}", STALE.replace('!', ""));
+    Run::new("stale read", &steps)
+        .tells(&["Apart from the counterexample, n1 served 1"], &["In all"]);
+    Run::new("stale read", STALE).tells(&["In all, n1 served 1"], &[]);
+}
+
+#[test]
+fn a_cycle_is_told_by_the_edge_that_goes_back() {
+    let mut run = Run::new("G-single", "1 n1 txn 0 0 [] !; 2 n1 txn 0 0 [] !; 3 n1 txn 0 0 [] !");
+    let words = ["Cycle:", "A: w ──wr──> B: r", "B: w ──wr──> C: r", "C: r ──rw──> A: w"];
+    run.0.findings[0].witness.as_mut().unwrap().words = words.map(String::from).into();
+    run.tells(&["at 1.000 s (A), and", "at 3.000 s (C)"], &["s (B)"]);
+}
+
+#[test]
+fn a_loss_after_a_kill_is_not_blamed_on_a_partition() {
+    let mut run = Run::new("lost element", FORGOTTEN);
+    run.fault(FaultFamily::Partition, FaultKind::Link(LinkFault::Reset), [2, 4]);
+    run.tells(&["gave up consistency"], &[]);
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [8, 9]);
+    run.tells(&["During 1 partition the system served"], &["gave up"]);
+}
+
+#[test]
+fn a_fault_before_the_counterexample_has_its_own_time() {
+    let mut run = Run::new("lost element", FORGOTTEN);
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [1, 2]);
+    run.tells(&["healed at 2.000 s"], &[]);
 }

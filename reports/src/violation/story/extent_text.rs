@@ -2,12 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::{Function, NodeId, Record, ValueId};
+use tribunal_history::{Function, NodeId, Record, ValueId, Witness};
 
 use crate::text::{bounded_list, counted, node_list, seconds, thousands};
 use crate::violation::extent::{Course, Extent, Symptom};
 
-pub(super) fn sentence(extent: &Extent, precedes_faults: bool) -> Option<String> {
+pub(super) fn sentence(
+    extent: &Extent,
+    witness: Option<&Witness>,
+    precedes_faults: bool,
+) -> Option<String> {
     let (from, until) = (seconds(extent.from?), seconds(extent.until?));
     let mut when =
         if from == until { format!("at {from}") } else { format!("from {from} to {until}") };
@@ -64,7 +68,11 @@ pub(super) fn sentence(extent: &Extent, precedes_faults: bool) -> Option<String>
             format!("got {} {when} without a single success", count(("operation", "operations")))
         }
     };
-    Some(format!("in all, {} {what}{}", nodes(extent), course(extent)))
+    // A read can be stale against another read, which the count does not see.
+    let is_uncounted = matches!(extent.symptom, Symptom::Stale(_))
+        && witness.is_some_and(|it| extent.case_in(it).is_none());
+    let scope = if is_uncounted { "apart from the counterexample" } else { "in all" };
+    Some(format!("{scope}, {} {what}{}", nodes(extent), course(extent)))
 }
 
 /// The sentence about fatal log lines, which have no time in the record.

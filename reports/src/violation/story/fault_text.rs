@@ -7,10 +7,12 @@ use crate::faults::relevance::{Evidence, RelevantFaults, erases, is_mild};
 use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView};
 use crate::released::unsynced::Unsynced;
-use crate::text::{node_list, seconds, shortened};
+use crate::text::{listed, node_list, seconds, shortened};
 
 /// Maximum number of faults in the sentence, apart from one that erases state.
 const TOLD_MAX: usize = 2;
+/// Maximum number of further faults that it only names.
+const UNTOLD_MAX: usize = 3;
 /// Maximum length of a fault's description, in characters.
 const WHAT_MAX: usize = 80;
 
@@ -18,6 +20,7 @@ pub(super) fn sentence(
     scene: &Scene,
     all: &[FaultView<'_>],
     relevant: &RelevantFaults<'_, '_>,
+    possible: &[&FaultView<'_>],
     nodes: u16,
 ) -> Option<String> {
     if relevant.evidence == Evidence::NoneNeeded {
@@ -49,8 +52,21 @@ pub(super) fn sentence(
         told.dedup_by_key(|it| it.record.planned.id);
     }
     told.sort_by_key(|it| it.began);
-    let clauses: Vec<String> = told.iter().filter_map(|it| clause(it, nodes)).collect();
+    let mut clauses: Vec<String> = told.iter().filter_map(|it| clause(it, nodes)).collect();
+    clauses.extend(untold(possible, &told));
     (!clauses.is_empty()).then(|| clauses.join("; "))
+}
+
+/// Clause about the other faults that may be responsible.
+fn untold(possible: &[&FaultView<'_>], told: &[&FaultView<'_>]) -> Option<String> {
+    let others = possible.iter().filter(|it| told.iter().all(|told| told.name != it.name));
+    let mut names: Vec<String> =
+        others.filter_map(|it| Some(format!("{} at {}", it.name, seconds(it.began?)))).collect();
+    if names.len() > UNTOLD_MAX {
+        let rest = names.split_off(UNTOLD_MAX).len();
+        names.push(format!("{rest} more"));
+    }
+    (!names.is_empty()).then(|| format!("{} also came before the violation", listed(&names)))
 }
 
 fn clause(view: &FaultView<'_>, nodes: u16) -> Option<String> {
