@@ -52,7 +52,7 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
     if let Some(report) = &args.report {
         refuse_overwrite(&targets, report, &cli.store)?;
     }
-    match &targets[..] {
+    let exit = match &targets[..] {
         // For a pattern that matches one file, print a list with one result, so that the form of
         // the JSON output does not depend on the number of matches.
         [target] if args.targets.len() == 1 && names(&args.targets[0], target) => {
@@ -63,7 +63,14 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
             Err(Failure::new(Exit::Usage, message, "check one of them alone"))
         }
         _ => many::command(cli, &judge, &targets),
+    }?;
+    if exit == Exit::Invalid && cli.known.path().is_some_and(|it| it.is_file()) {
+        output::progress(
+            "note: known findings do not change the exit code of check; to try an entry, use \
+             `tribunal run --plan RUN`",
+        );
     }
+    Ok(exit)
 }
 
 /// Whether the argument names exactly this target, or its folder.

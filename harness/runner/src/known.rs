@@ -91,4 +91,10 @@ impl KnownFindings {
     pub(crate) fn covering(&self, seen: &Signature) -> impl Iterator<Item = &KnownEntry> {
         self.entries.iter().filter(move |entry| entry.covers(seen))
     }
+
+    /// Entries that would cover a violation if it had passed without damage.
+    pub(crate) fn resembling(&self, seen: &Signature) -> impl Iterator<Item = &KnownEntry> {
+        let harmless = Signature { course: None, damage: Vec::new(), ..seen.clone() };
+        self.entries.iter().filter(move |entry| entry.covers(&harmless))
+    }
 }

@@ -8,7 +8,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 use tribunal_history::{RunLine, Status};
 use tribunal_reports::hunt::Streak;
-use tribunal_reports::known::{ListedFinding, status_apart};
+use tribunal_reports::known::{ListedFinding, is_unsearched, status_apart};
 
 use crate::clusters::abilities;
 use crate::context::Context;
@@ -45,7 +45,8 @@ impl Retested {
             .failed
             .as_ref()
             .is_some_and(|(_, line)| line.has_violation() && status_apart(line).is_none());
-        FullStatus { has_violation, ..FullStatus::of(self.status) }
+        let is_unsearched = self.failed.as_ref().is_some_and(|(_, line)| is_unsearched(line));
+        FullStatus { has_violation, is_unsearched, ..FullStatus::of(self.status) }
     }
 }
 

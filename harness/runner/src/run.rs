@@ -139,6 +139,7 @@ impl FullStatus {
         FullStatus {
             status: done.status(),
             known: done.known_status(false),
+            is_unsearched: known::unsearched(&done.trial).is_some(),
             is_missed: is_missed(&done.trial),
             has_violation: done.trial.forbidden_violations().next().is_some(),
         }
@@ -153,6 +154,7 @@ impl FullStatus {
         FullStatus {
             status: run.status,
             known: if run.is_known { Some(run.status) } else { None },
+            is_unsearched: run.unsearched.is_some(),
             is_missed: run.is_missed,
             has_violation: run.has_violation,
         }

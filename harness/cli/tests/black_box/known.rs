@@ -71,6 +71,7 @@ fn an_added_finding_keeps_its_verdict_and_ends_with_0() {
     project.stale("run --seed 4").exits(0).prints("INVALID").prints("Known finding");
     let page = project.read("store/latest/report-*.html");
     assert!(page.contains("Known finding") && !page.contains("(<b>"));
+    project.call("check latest").exits(1).prints("known findings do not change the exit code");
     project.call("replay latest").exits(0);
     project.stale("run --seed 4 --known-findings none").exits(1);
 }
@@ -96,6 +97,13 @@ fn a_known_finding_excuses_nothing_else_of_its_run() {
     let project = Project::knowing(ENTRY);
     project.stale("run --seed 3 --threshold throughput>100000").exits(5);
     project.stale("run --seed 3 --stop-on-violation").exits(2).prints("load after the known");
+    let reason = "Beside a known finding: Not known: load after the known finding";
+    assert!(
+        project.read("store/runs.jsonl").contains(reason),
+        "{}",
+        project.read("store/runs.jsonl")
+    );
+    project.stale("run --seed 3 --stop-on-violation --fail-on invalid").exits(0);
 }
 
 #[test]
@@ -159,9 +167,13 @@ fn slow_test_a_finding_that_may_hide_others_needs_consent() {
     let hunt = "hunt --bug vote.no_log_check --workload register --nemesis partition --seed 1 \
                 --runs 12 --shrink-budget 0";
     project.call(hunt).exits(1);
+    project.0.file("test.json", &project.read("store/hunts/*/regressions/*"));
     project.call("known add --note open").exits(0).prints("of invariants is incomplete");
     project.call("known add --note open --may-hide-others --known-findings wide.toml").exits(0);
     project.call(hunt).exits(2).prints("may hide others");
+    for line in [hunt, "run --plan test.json"] {
+        project.call(&format!("{line} --fail-on invalid,harness")).exits(2);
+    }
     project.call(&format!("{hunt} --known-findings wide.toml")).exits(0).prints("INVALID");
 }
 
@@ -215,4 +227,18 @@ fn long_test_a_test_in_rust_reads_known_findings() {
     let test = flags.fold(test, |test, (key, value)| test.set(key, value));
     assert_eq!(test.run().unwrap().status(), Status::Invalid);
     test.known_findings(project.path(FILE)).unwrap().run().unwrap().assert_valid();
+}
+
+#[test]
+fn fail_on_invalid_accepts_no_incomplete_search() {
+    let project = Project::new();
+    let run = "run --cluster sim --bug commit.unmatched_tail --nemesis isolate-leader --nodes 3 \
+               --rate 50 --time-limit 6s --seed 3";
+    project.call(run).exits(1);
+    project.call("known add --note open").exits(0).prints("is incomplete");
+    for batch in ["", "--runs 2"] {
+        project.call(&format!("{run} {batch} --fail-on invalid,harness")).exits(2);
+    }
+    assert!(project.read("store/batches/*/junit.xml").contains("<error"));
+    project.call(&format!("{run} --fail-on harness")).exits(0);
 }

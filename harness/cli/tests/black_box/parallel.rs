@@ -36,6 +36,17 @@ for message in map(json.loads, sys.stdin):
     value = "same" if is_broken else f"{os.getpid()} {message['id']}"
     print(json.dumps({"id": message["id"], "type": "ok", "value": value}), flush=True)
 "#;
+/// Client of registers that invents values. In the first run, it waits until another has ended.
+const LATE_CLIENT: &str = r#"
+import glob, json, os, sys
+runs = os.path.dirname(__file__) + "/../store/runs/*/"
+is_first = len(glob.glob(runs + "plan.json")) == 1
+for message in map(json.loads, sys.stdin):
+    is_due = not is_first or glob.glob(runs + "bundle.json")
+    is_ok = "f" not in message or is_due and message["f"] == "read"
+    answer = {"type": "ok", "value": -7} if is_ok else {"type": "fail", "error": "unavailable"}
+    print(json.dumps({"id": message["id"], **answer}), flush=True)
+"#;
 const FLAGS: &str = "--nemesis none --nodes 1 --rate 50 --concurrency 1 --seed 1 --format json";
 
 struct Ids {
@@ -143,4 +154,37 @@ fn slow_test_a_parallel_batch_ends_at_its_first_failure() {
     ids.call("run --runs 9 --jobs 3 --time-limit 1s").exits(1).prints("[  1/9]  seed 1");
     assert_eq!((ids.kept(), nodes_of(&ids.tribunal.store())), (1, Vec::new()));
     assert!(ids.tribunal.store().join("latest/run.json").is_file());
+}
+
+#[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn long_test_latest_is_the_failed_run_although_it_ends_last() {
+    if !has_program("python3") {
+        return;
+    }
+    let ids = Ids::with("", 0);
+    let system = SYSTEM.replace("unique-ids", "register");
+    ids.tribunal.file("ids/system.toml", &format!("parallel = true{system}"));
+    ids.tribunal.file("ids/client.py", LATE_CLIENT);
+    // The removal of the second run leaves `latest` at the last name.
+    let store = ids.tribunal.store();
+    fs::create_dir_all(store.join("runs/9999")).unwrap();
+    fs::write(store.join("runs/9999/run.json"), "{}").unwrap();
+    ids.call("run --runs 2 --jobs 2 --time-limit 1m --stop-on-violation --recovery-limit 1s")
+        .exits(1);
+    let latest = fs::read_link(store.join("latest")).unwrap();
+    assert!(latest.to_string_lossy().ends_with("Z-1"), "{latest:?}");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_parallel_batch_takes_less_than_its_runs() {
+    if !has_program("python3") {
+        return;
+    }
+    let ids = Ids::with("parallel = true", 99);
+    let ended = ids.call("run --runs 3 --jobs 3 --time-limit 1s --fail-on harness").exits(0);
+    let batch: Value = serde_json::from_str(&ended.stdout).unwrap();
+    let times = [0, 1, 2].map(|run| batch["runs"][run]["duration"].as_u64().unwrap());
+    assert!((times[0]..times.iter().sum()).contains(&batch["took"].as_u64().unwrap()), "{batch}");
 }

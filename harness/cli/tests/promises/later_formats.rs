@@ -134,3 +134,13 @@ fn descriptions_of_systems_keep_their_meaning() {
         place.call(&["run", "--system", system, "--no-project", "--dry-run"]).exits(0).prints(text);
     }
 }
+
+#[test]
+fn known_findings_keep_their_signatures() {
+    Place::with_later_formats()
+        .call(&["known", "list", "--known-findings", "known/known-findings.toml"])
+        .exits(0)
+        .prints("lasting, with missing and duplicated and outdated data, after partition or pause")
+        .prints("unasked exit, passing “panic: index # is out of range*”, needs kill and power")
+        .prints("first 2026-12-31");
+}

@@ -196,14 +196,22 @@ impl RunningBatch<'_> {
             self.merge_status(Status::Valid);
             return Ok(Status::Valid);
         }
-        let known =
-            |again: FullStatus| Some(again.known?.merge(FullStatus::of_summary(summary).known?));
+        let first = FullStatus::of_summary(summary);
+        let apart = |again: FullStatus| {
+            let known = again.known.zip(first.known).map(|(again, first)| again.merge(first));
+            (known, again.is_unsearched || first.is_unsearched)
+        };
         if let Some(line) = self.recorded.remove(&number) {
             let has_violation = summary.has_violation || line.has_violation();
-            let known = known(FullStatus::of_line(&line));
+            let (known, is_unsearched) = apart(FullStatus::of_line(&line));
             let status = self.adopt_new(line).merge(summary.status);
-            let status =
-                self.count_if_failed(FullStatus { status, has_violation, is_missed, known });
+            let status = self.count_if_failed(FullStatus {
+                status,
+                has_violation,
+                is_missed,
+                known,
+                is_unsearched,
+            });
             self.merge_status(status);
             return Ok(status);
         }
@@ -219,12 +227,18 @@ impl RunningBatch<'_> {
         // Merge the statuses of both simulations, because the checkers may have had less time in
         // either. Only the second includes write errors.
         let has_violation = summary.has_violation || FullStatus::of_run(&done).has_violation;
-        let known = known(FullStatus::in_batch(&done));
+        let (known, is_unsearched) = apart(FullStatus::in_batch(&done));
         let status = match done.status() {
             Status::Interrupted => Status::Interrupted,
             status => status.merge(summary.status),
         };
-        let status = self.count_if_failed(FullStatus { status, has_violation, is_missed, known });
+        let status = self.count_if_failed(FullStatus {
+            status,
+            has_violation,
+            is_missed,
+            known,
+            is_unsearched,
+        });
         self.merge_status(status);
         Ok(status)
     }

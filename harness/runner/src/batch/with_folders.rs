@@ -41,6 +41,7 @@ impl RunningBatch<'_> {
             ended.extend(pool.wait().map(|it| (it.tag, it.result)));
         }
         drop(pool);
+        self.batch.passed.took = self.took();
         for (number, done) in ended {
             done.into_iter().for_each(|done| self.keep_if_news(number, &done));
         }

@@ -222,10 +222,8 @@ impl Outcome<'_> {
                 (combination.command(context, campaign_folder), self.page_of(&store)?);
             all.parts
                 .push(Part::new(name, combination.tested(), &batch).with_source(&command, page));
-            took = match batch.passed.runs {
-                0 => batch.runs.iter().fold(took, |took, run| took + run.line.duration),
-                _ => took + batch.passed.took,
-            };
+            let sum = batch.runs.iter().fold(Nanos::ZERO, |sum, run| sum + run.line.duration);
+            took = took + batch.passed.took_or(sum);
             all.passed.runs += batch.passed.runs;
             all.passed.operations = all.passed.operations.saturating_add(batch.passed.operations);
             all.passed.faults = all.passed.faults.saturating_add(batch.passed.faults);

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::{Successes, claim_gate_if_failed, doubt_after_loss, give_verdict};
-use tribunal_history::{Check, Finding, RunState, Status, Verdict};
+use tribunal_history::{Check, Finding, RunState, Status, Trial, Verdict};
+use tribunal_reports::known::Sighting;
 
 use super::doubts::gate;
 use super::subject::Subject;
@@ -16,7 +17,15 @@ pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) 
     let Subject { trial, record, losses, doubts, folder, lines, notes, status, .. } = subject;
     let mut found: Vec<Finding> = found.into_iter().map(|it| losses.qualify(it, model)).collect();
     doubt_after_loss(&mut found, &trial.exits);
+    let compared = take_compared(trial);
     let kept = kept_run_findings(&found, std::mem::take(&mut trial.findings));
+    found.retain(|new| {
+        new.verdict != Verdict::Invalid
+            || compared
+                .iter()
+                .all(|old| (&old.checker, &old.anomaly) != (&new.checker, &new.anomaly))
+    });
+    let kept = [compared, kept].concat();
     if !kept.is_empty() {
         let checkers: BTreeSet<&str> = kept.iter().map(|finding| &*finding.checker).collect();
         let checkers: Vec<&str> = checkers.into_iter().collect();
@@ -45,6 +54,13 @@ pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) 
     if trial.state == RunState::Running {
         trial.state = RunState::Finished;
     }
+}
+
+/// Violations of a run that was compared with known findings. A check finds only the first of each
+/// checker again, which may be the known one.
+fn take_compared(trial: &mut Trial) -> Vec<Finding> {
+    let is_compared = Sighting::of_trial(trial).next().is_some();
+    trial.findings.extract_if(.., |it| is_compared && it.verdict == Verdict::Invalid).collect()
 }
 
 /// Findings of the run that are more severe than those of the same checker in this check, or whose

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use tribunal_engine::PassedLine;
 use tribunal_history::{Check, RunLine, Status};
 use tribunal_reports::hunt::HuntReport;
-use tribunal_reports::known::{listing_junit, status_apart};
+use tribunal_reports::known::{is_unsearched, listing_junit, status_apart};
 use tribunal_reports::store_pages::Subject;
 use tribunal_reports::{Batch, Passed};
 
@@ -148,6 +148,8 @@ impl RunningHunt<'_> {
         report.not_reached = Some(self.scope.not_reached(&tallies.evidence));
         self.state.note_topics(&self.policy.tried_in_vain(&tallies.evidence), &tallies.evidence);
         let unsearched = std::mem::take(&mut report.coverage);
+        let mut examples = report.findings.iter().flat_map(|it| &it.example);
+        let may_hide = !unsearched.is_empty() || examples.any(is_unsearched);
         // A violation needs no evidence.
         if !self.statuses.contains(&Status::Invalid) {
             evidence::judge(&mut report, &self.policy, &tallies.evidence);
@@ -162,7 +164,8 @@ impl RunningHunt<'_> {
         report.status = results.clone().chain(known).fold(least, Status::merge).code();
         let counted = results.map(|status| {
             let has_violation = status == Status::Unknown && report.has_unconfirmed();
-            FullStatus { has_violation, ..FullStatus::of(status) }
+            let is_unsearched = status == Status::Unknown && may_hide;
+            FullStatus { has_violation, is_unsearched, ..FullStatus::of(status) }
                 .counted(&self.planned.fixed.fail_on)
         });
         report.exit = counted.fold(least, Status::merge).code();

@@ -13,7 +13,7 @@ use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
 use crate::parallel::Pool;
 use crate::plan::PreparedTest;
-use crate::run::known::apart_from_known;
+use crate::run::known::{apart_from_known, unsearched};
 use crate::run::sim_summary::summarize;
 use crate::run::{FinishedRun, attempt_with, repeat_simulation, run_log};
 use crate::settings::Settings;
@@ -38,6 +38,8 @@ fn ends_test(status: Status, trial: &Trial) -> bool {
     let trial = apart.as_ref().unwrap_or(trial);
     !matches!(status, Status::Valid | Status::Unknown | Status::Interrupted)
         || trial.forbidden_violations().next().is_some()
+        // Runs without the known violation say nothing about what it hides.
+        || status == Status::Unknown && unsearched(trial).is_some()
 }
 
 impl Runs {

@@ -12,7 +12,7 @@ pub use add::{Addition, add_known};
 pub(crate) use comparison::Comparer;
 
 use tribunal_engine::{PROGRESS, RunFolder, give_verdict, leave_gates_to_batch};
-use tribunal_history::{ExpectedViolation, GateKind, Phase, Status, Trial, Verdict};
+use tribunal_history::{Check, ExpectedViolation, GateKind, Phase, Status, Trial, Verdict};
 use tribunal_reports::known::{Sighting, Signature, is_known};
 
 use super::FinishedRun;
@@ -21,8 +21,13 @@ use crate::known::{EXIT, NO_CRASH};
 use crate::plan::PreparedTest;
 
 /// Gate that fails if known violations may hide others.
-pub(crate) fn search_gate() -> GateKind {
+fn search_gate() -> GateKind {
     GateKind::Other("search behind known findings".into())
+}
+
+/// The failed [`search_gate`] of a run.
+pub(crate) fn unsearched(trial: &Trial) -> Option<&Check> {
+    trial.gates.iter().find(|gate| gate.kind() == search_gate())
 }
 
 pub(super) fn has_entries(prepared: &PreparedTest) -> bool {

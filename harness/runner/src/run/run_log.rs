@@ -2,12 +2,12 @@
 
 use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoreError};
 use tribunal_history::{RunLine, Setting, Status, Trial};
-use tribunal_reports::known::{Sighting, set_status_apart};
+use tribunal_reports::known::{Sighting, mark_unsearched, set_status_apart};
 use tribunal_reports::{Ending, clean, run_line};
 
 use crate::context::Context;
 use crate::run::FinishedRun;
-use crate::run::known::apart_from_known;
+use crate::run::known::{apart_from_known, unsearched};
 use crate::settings::{Settings, keys};
 use crate::suggestions::rust_call;
 use crate::text::quoted;
@@ -35,6 +35,9 @@ pub(crate) fn line(
     line.points.extend(Sighting::of_trial(&done.trial).map(Sighting::into_point));
     if let Some(status) = done.known_status(batch.is_some()) {
         set_status_apart(&mut line, status);
+        if unsearched(&done.trial).is_some() {
+            mark_unsearched(&mut line);
+        }
         // The known violation is not what fails such a run.
         let apart = apart_from_known(&done.trial).filter(|_| status != Status::Valid);
         if let Some(mut apart) = apart {

@@ -13,7 +13,7 @@ use tribunal_history::{
 use tribunal_reports::known::{Sighting, is_known};
 use tribunal_reports::partition_totals;
 
-use super::known::{apart_from_known, search_gate};
+use super::known::{apart_from_known, unsearched};
 use super::{FinishedRun, post_run, trial};
 use crate::plan::{PreparedTest, run_options};
 use crate::run::sim;
@@ -140,7 +140,7 @@ pub(crate) fn summarize(mut trial: Trial, record: &Record) -> SimSummary {
     leave_gates_to_batch(&mut trial);
     SimSummary {
         is_known,
-        unsearched: trial.gates.iter().find(|it| is_known && it.kind() == search_gate()).cloned(),
+        unsearched: unsearched(&trial).filter(|_| is_known).cloned(),
         sightings: Sighting::of_trial(&trial).collect(),
         converged,
         partitions: PartitionTotals::default(),

@@ -1,7 +1,7 @@
 //! `--fail-on`: the results that count as failures.
 
 use tribunal_history::{RunLine, Status};
-use tribunal_reports::known::status_apart;
+use tribunal_reports::known::{is_unsearched, status_apart};
 
 use crate::failure::Failure;
 use crate::suggest;
@@ -59,12 +59,20 @@ pub struct FullStatus {
     pub has_violation: bool,
     /// Status apart from the violations, if all are known. It then counts instead of `status`.
     pub known: Option<Status>,
+    /// Whether known violations may hide new ones, because the search behind them was incomplete.
+    pub is_unsearched: bool,
 }
 
 impl FullStatus {
     /// Result that hides nothing.
     pub const fn of(status: Status) -> FullStatus {
-        FullStatus { status, is_missed: false, has_violation: false, known: None }
+        FullStatus {
+            status,
+            is_missed: false,
+            has_violation: false,
+            known: None,
+            is_unsearched: false,
+        }
     }
 
     /// Result of the run with this log line.
@@ -74,14 +82,16 @@ impl FullStatus {
             is_missed: !line.missed_thresholds.is_empty(),
             has_violation: line.has_violation(),
             known: status_apart(line),
+            is_unsearched: is_unsearched(line),
         }
     }
 
     /// Whether `--fail-on` accepts a status that would fail otherwise. A list that names `invalid`
-    /// accepts no run with a new violation. Every list accepts known ones.
+    /// accepts no run that has or may hide a new violation. Every list accepts known ones.
     pub(crate) fn is_accepted(self, fail_on: &[FailOn]) -> bool {
         if let Some(apart) = self.known {
-            return apart == Status::Valid || FullStatus::of(apart).is_accepted(fail_on);
+            let rest = FullStatus { is_unsearched: self.is_unsearched, ..FullStatus::of(apart) };
+            return apart == Status::Valid || rest.is_accepted(fail_on);
         }
         let named = |kind| fail_on.is_empty() || fail_on.contains(&kind);
         let kind = match self.status {
@@ -90,7 +100,7 @@ impl FullStatus {
             Status::Harness => FailOn::Harness,
             _ => return false,
         };
-        !(named(kind) || self.has_violation && named(FailOn::Invalid))
+        !(named(kind) || (self.has_violation || self.is_unsearched) && named(FailOn::Invalid))
     }
 
     /// Status after applying `--fail-on`. A missed threshold always counts.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use tribunal_engine::BATCH_LOCK;
-use tribunal_history::{Check, RunLine, Status};
+use tribunal_history::{Check, Nanos, RunLine, Status};
 use tribunal_reports::store_pages::Subject;
 use tribunal_reports::{Batch, batch_markdown, render_batch_html};
 
@@ -43,6 +43,9 @@ pub(crate) struct Document<'a> {
     pub page: PathBuf,
     /// Number of simulations that passed; `runs` does not contain them.
     pub passed: u64,
+    /// Time of the batch in nanoseconds, unless the log has it with the passed simulations.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub took: Option<Nanos>,
     /// Summaries of the runs, as in `runs.jsonl`.
     pub runs: Vec<&'a RunLine>,
 }
@@ -67,6 +70,7 @@ impl<'a> Document<'a> {
             coverage: &batch.coverage,
             page,
             passed: batch.passed.runs,
+            took: Some(batch.passed.took).filter(|it| batch.passed.runs == 0 && *it > Nanos::ZERO),
             runs: batch.runs.iter().map(|run| &run.line).collect(),
         }
     }

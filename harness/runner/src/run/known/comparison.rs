@@ -7,7 +7,10 @@ use tribunal_engine::{
     Circumstances, Obligations, PROGRESS, RunFolder, SetAside, doubt_after_loss,
 };
 use tribunal_history::{Finding, GateKind, Nanos, Record, Trial, Verdict};
-use tribunal_reports::known::{Ending, Persistence, Sighting, Signature, is_known, mark_known};
+use tribunal_reports::first_violation;
+use tribunal_reports::known::{
+    Ending, Persistence, Sighting, Signature, is_known, mark_known, mark_worse_than_known,
+};
 
 use super::survivors::judge_by_survivors;
 use super::violation::{Violation, faults_until, is_about_data, shown};
@@ -113,7 +116,8 @@ impl Comparer<'_> {
         times.push(Nanos::ZERO);
         times.sort_unstable();
         let mut earliest = BTreeMap::new();
-        for entry in seen.flat_map(|it| known.covering(it)) {
+        // If only the damage is new, its own counterexample may lie behind the known anomaly.
+        for entry in seen.flat_map(|it| known.resembling(it)) {
             let lacks = |time: &Nanos| !entry.has_its_faults(&faults_until(self.record, *time));
             let time = times.get(times.partition_point(lacks)).copied().unwrap_or(Nanos::MAX);
             let since = earliest.entry(entry.anomaly.clone()).or_insert(time);
@@ -156,7 +160,7 @@ impl Comparer<'_> {
             }
         }
         doubt_after_loss(&mut trial.findings, &trial.exits);
-        trial.findings.sort_by_key(is_known);
+        put_new_first(trial, &violations, known);
         trial.health.extend(sightings(&violations, known).into_iter().map(Sighting::into_row));
         if violations.iter().any(|it| is_new(&it)) {
             return;
@@ -184,6 +188,18 @@ impl Comparer<'_> {
             let gate = GateKind::Other("load after the known finding".into());
             trial.gates.push(gate.check(false, "none", "leave out --stop-on-violation"));
         }
+    }
+}
+
+/// Orders the findings so that reports show what is new, and notes if no counterexample does.
+fn put_new_first(trial: &mut Trial, violations: &[Violation], known: &KnownFindings) {
+    let looks_known = |finding: &Finding| {
+        let mut own = violations.iter().filter(|it| it.finding == *finding);
+        is_about_data(finding) && own.any(|it| known.resembling(&it.signature).next().is_some())
+    };
+    trial.findings.sort_by_cached_key(|it| (is_known(it), looks_known(it)));
+    if first_violation(trial).is_some_and(|it| !is_known(it) && looks_known(it)) {
+        mark_worse_than_known(trial);
     }
 }
 

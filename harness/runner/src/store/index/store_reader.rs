@@ -206,6 +206,7 @@ impl StoreReader {
         batch.own_status = batch.own_status.min(file.status());
         batch.asked = Some(file.asked);
         batch.recorded = file.made();
+        batch.passed.took = file.took.unwrap_or(batch.passed.took);
         batch.passed.runs = batch.passed.runs.max(file.unlogged_passes().unwrap_or(0));
         if batch.activity != Activity::Ended
             && let Ok(checkpoint) = self.checkpoints.get(folder, "checkpoint.json", parse)

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tribunal_engine::PassedLine;
-use tribunal_history::{Record, RunLine, RunState, Status as RunResult, Trial};
+use tribunal_history::{Nanos, Record, RunLine, RunState, Status as RunResult, Trial};
 use tribunal_reports::store_pages::{Status, Subject};
 use tribunal_reports::{CombinationName, Ending, run_line};
 
@@ -96,6 +96,7 @@ pub(super) struct BatchFile {
     notes: Vec<String>,
     /// `None` in files of the first release.
     passed: Option<u64>,
+    pub(super) took: Option<Nanos>,
     runs: Vec<RunOfBatch>,
     /// Files of releases up to 0.1.2 lack it, or its workload and nemesis.
     tested: Option<Subject>,
