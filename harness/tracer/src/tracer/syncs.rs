@@ -101,7 +101,7 @@ impl Report {
             Self::Sync(Some(path)) if is_on_no_disk(&path, root) => {}
             Self::Sync(_) => {
                 let is_complete = write_mapped_files(root.as_ref()).unwrap_or(false);
-                look_up(&format!("{root}/{NAME}"))?;
+                look_up(root, NAME)?;
                 if !is_complete {
                     page.count_gap(GapKind::MappedFile);
                 }
@@ -153,14 +153,15 @@ fn is_on_no_disk(path: &str, data: &str) -> bool {
 
 /// Gives a notice. Returns false if the node has closed its data directory to the tracer.
 fn notify(root: &str, words: &str) -> nix::Result<bool> {
-    match look_up(&format!("{root}/{NAME} {words}")) {
+    match look_up(root, &format!("{NAME} {words}")) {
         Err(Errno::EACCES) => Ok(false),
         other => other.map(|()| true),
     }
 }
 
-fn look_up(name: &str) -> nix::Result<()> {
-    match nix::sys::stat::lstat(name) {
+fn look_up(root: &str, name: &str) -> nix::Result<()> {
+    let path = Path::new(root).join(name);
+    match nix::sys::stat::lstat(path.strip_prefix(".").unwrap_or(&path)) {
         Ok(_) | Err(Errno::ENOENT) => Ok(()),
         Err(error) => Err(error),
     }
