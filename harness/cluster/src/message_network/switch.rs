@@ -87,7 +87,9 @@ impl Switch {
             return Err(format!("src must be {own}, the node's own id, not {src}: {label}"));
         }
         self.send(now, LinkEnd::Node(node), envelope)?;
-        if !self.inboxes.early.is_empty() && envelope.kind() == "init_ok" {
+        // So far the only request of a client was `init`, and any answer but an error accepts it.
+        let has_name = || is_client(&envelope.dest) && envelope.kind() != "error";
+        if !self.inboxes.early.is_empty() && has_name() {
             let early = self.inboxes.early.remove(&self.names[node.slot()]).unwrap_or_default();
             early.into_iter().for_each(|transfer| self.deliver(now, transfer));
         }
@@ -222,7 +224,15 @@ impl Switch {
             self.log.add(&mut transfer, fate, Some(now));
             return self.serve(now, &transfer, body);
         }
-        match self.inboxes.open.get(&transfer.dest).map(|(_, inbox)| inbox.try_reserve()) {
+        // For clients, a node runs only when it knows its name.
+        let is_open = transfer.is_exempt || !self.inboxes.early.contains_key(&transfer.dest);
+        match self
+            .inboxes
+            .open
+            .get(&transfer.dest)
+            .filter(|_| is_open)
+            .map(|(_, inbox)| inbox.try_reserve())
+        {
             Some(Ok(place)) => {
                 self.log.add(&mut transfer, fate, Some(now));
                 place.send(transfer.line);

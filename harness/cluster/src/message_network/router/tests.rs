@@ -30,6 +30,13 @@ fn router(folder: &Path) -> Arc<Router> {
     Router::new((NETWORK, MessageLatency::default()), 2, (Seed(1), Instant::now()), folder).unwrap()
 }
 
+/// Inbox of a node that has answered `init`.
+fn named_node(router: &Router, name: &str) -> mpsc::Receiver<Vec<u8>> {
+    let (_, inbox) = router.register(name);
+    router.state().inboxes.early.remove(name);
+    inbox
+}
+
 fn ask(router: &Router, dest: &str, id: u32) {
     let line = json!({ "src": "c1", "dest": dest, "body": { "type": "read", "msg_id": id } });
     router.send_from_client(&Envelope::parse(&line.to_string()).unwrap()).unwrap();
@@ -44,7 +51,7 @@ fn received(inbox: &mut mpsc::Receiver<Vec<u8>>) -> Option<Body> {
 async fn messages_reach_nodes_clients_and_services() {
     let folder = tempfile::tempdir().unwrap();
     let router = router(folder.path());
-    let (_, mut node) = router.register("n1");
+    let mut node = named_node(&router, "n1");
     let (_, mut client) = router.register("c1");
     ask(&router, "n1", 4);
     assert_eq!(received(&mut node).unwrap()["msg_id"], 4);
@@ -79,7 +86,10 @@ async fn a_node_hears_others_only_after_it_knows_its_name() {
     let (_, mut node) = router.register("n1");
     let gossip = br#"{"src":"n0","dest":"n1","body":{"type":"gossip"}}"#;
     router.send_from_node(NodeId(1), gossip).unwrap();
+    let (_, mut client) = router.register("c1");
+    ask(&router, "n1", 4);
     assert_eq!(received(&mut node), None);
+    assert_eq!(received(&mut client).unwrap()["code"], 1);
     let named = br#"{"src":"n1","dest":"c1","body":{"type":"init_ok","in_reply_to":1}}"#;
     router.send_from_node(NodeId(2), named).unwrap();
     assert_eq!(received(&mut node).unwrap()["type"], "gossip");
@@ -99,7 +109,7 @@ async fn a_node_can_pass_on_the_request_of_a_client() {
 async fn cuts_lose_messages_that_were_sent_before() {
     let folder = tempfile::tempdir().unwrap();
     let router = router(folder.path());
-    let (_, mut node) = router.register("n0");
+    let mut node = named_node(&router, "n0");
     let link = Link { from: LinkEnd::Harness, to: LinkEnd::Node(NodeId(1)) };
     let delay = PacketFault { delay: Nanos::from_millis(5), ..PacketFault::CLEAR };
     router.set(&[(link, LinkState::under(LinkFault::Packet(delay)))]);
@@ -170,7 +180,7 @@ async fn latency_delays_only_servers_and_keeps_their_order() {
 async fn a_full_log_drops_bodies_and_then_lines_but_counts_everything() {
     let folder = tempfile::tempdir().unwrap();
     let router = router(folder.path());
-    let _node = router.register("n1");
+    let _node = named_node(&router, "n1");
     for bytes in [0, BODIES_BYTES_MAX, FILE_BYTES_MAX - 1, FILE_BYTES_MAX] {
         router.state().log.bytes = bytes;
         ask(&router, "n1", 4);
