@@ -50,6 +50,15 @@ fn seen(tribunal: &Tribunal) -> Vec<String> {
 }
 
 #[test]
+fn a_path_in_a_command_stays_visible_in_tmp() {
+    let Some(tribunal) = store() else { return };
+    let outside = tempfile::NamedTempFile::new_in("/tmp").unwrap();
+    fs::write(&outside, "saw it\n").unwrap();
+    run(&tribunal, &after(&format!("cat {}", outside.path().display())), &[], "").exits(0);
+    assert_eq!(seen(&tribunal), ["it"]);
+}
+
+#[test]
 fn a_node_has_fixed_paths_and_a_private_tmp() {
     let Some(tribunal) = store() else { return };
     let outside = tempfile::NamedTempFile::new_in("/tmp").unwrap();

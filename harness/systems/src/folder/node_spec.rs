@@ -55,6 +55,16 @@ pub(super) fn secrets(described: &Description) -> Vec<String> {
 
 /// Environment variables that the description names.
 pub(super) fn variables(described: &Description) -> Vec<String> {
+    let texts = command_texts(described);
+    let names = texts.iter().flat_map(Template::placeholders).filter_map(|it| match it {
+        Placeholder::Environment(name) => Some(name),
+        _ => None,
+    });
+    names.cloned().collect()
+}
+
+/// Programs, arguments and variables of everything that the description starts.
+pub(super) fn command_texts(described: &Description) -> Vec<Template> {
     let process = |process: &Process| {
         let env = process.env.iter().map(|(_, text)| text);
         let ready = match &process.ready {
@@ -82,12 +92,7 @@ pub(super) fn variables(described: &Description) -> Vec<String> {
     let texts: Vec<Template> =
         described.processes.iter().flat_map(process).chain(client).chain(commands).collect();
     let containers = described.groups.iter().filter_map(|group| group.container.as_ref());
-    let texts = texts.iter().chain(containers.flat_map(Container::templates));
-    let names = texts.flat_map(Template::placeholders).filter_map(|it| match it {
-        Placeholder::Environment(name) => Some(name),
-        _ => None,
-    });
-    names.cloned().collect()
+    texts.into_iter().chain(containers.flat_map(Container::templates).cloned()).collect()
 }
 
 /// Files to write before this start. Texts for the same path are joined.

@@ -7,7 +7,7 @@ use tribunal_history::Plan;
 
 use super::FolderSystem;
 use super::description::Client;
-use super::node_spec::{secrets, variables};
+use super::node_spec::{command_texts, secrets, variables};
 use super::template::{Placeholder, Template};
 
 impl FolderSystem {
@@ -51,6 +51,12 @@ impl FolderSystem {
         names.sort();
         names.dedup();
         names
+    }
+
+    /// Words of all commands, with `_` for each placeholder.
+    #[doc(hidden)]
+    pub fn command_words(&self) -> Vec<String> {
+        command_texts(&self.described).iter().map(|it| it.outline()).collect()
     }
 
     /// Values that runs mask.

@@ -83,6 +83,11 @@ pub(super) struct Names<'a> {
 pub(super) struct Unknown(pub(super) String);
 
 impl Template {
+    /// Text with `_` for each placeholder.
+    pub(super) fn outline(&self) -> String {
+        self.0.iter().map(|part| if let Part::Text(text) = part { text } else { "_" }).collect()
+    }
+
     /// Parses a text. O(bytes).
     pub(super) fn parse(text: &str, names: Names<'_>) -> Result<Template, Unknown> {
         let (mut parts, mut plain, mut rest) = (Vec::new(), String::new(), text);

@@ -69,8 +69,8 @@ impl World {
             } else if let Some(thread) = self.next_thread() {
                 self.take_turn(thread);
                 had_turn = true;
-            } else if let Some(next) = self.next_event().filter(|it| *it <= limit) {
-                self.now = self.now.max(next);
+            } else if let Some(next) = self.next_event() {
+                self.now = self.now.max(next.min(limit.saturating_add(1)));
             } else {
                 return self.fail(format!("the world is stuck: {}", self.describe_waits()));
             }

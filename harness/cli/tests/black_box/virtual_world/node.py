@@ -13,5 +13,5 @@ for line in sys.stdin:
         print(time.time(), os.getpid(), os.getcwd(), id(reply), os.environ, file=sys.stderr)
     else:
         reply["id"] = os.urandom(8).hex()
-        exec(sys.argv[1])
+        exec(sys.argv[1])  # noqa: S102
     print(json.dumps({"src": request["dest"], "dest": request["src"], "body": reply}), flush=True)

@@ -132,6 +132,7 @@ impl Launch<'_> {
             None => vec![system],
         };
         words.extend(plan.options.values().cloned());
+        words.extend(self.prepared.system.folder().iter().flat_map(|it| it.command_words()));
         if let Some(programs) = self.prepared.system.programs() {
             words.extend(programs.used_programs(plan));
             words.extend(programs.options().iter().map(|(_, default)| default.clone()));
