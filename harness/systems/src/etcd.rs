@@ -5,7 +5,6 @@ mod transaction;
 mod watch;
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -16,6 +15,7 @@ use tribunal_history::{ErrorClass, Function, NodeId, Operation, Outcome, Process
 use crate::Remark;
 use crate::foreign::{Caller, Callers};
 use crate::http::Connection;
+use crate::role_connections::{self, Answered};
 
 /// Codes of errors that etcd returns before it proposes the change: invalid or too large, not
 /// found, not allowed, compacted, not authenticated. After any other code the change may still take
@@ -209,10 +209,16 @@ fn found_value(range: &Json) -> Option<Value> {
 
 /// Asks a node for its role and term.
 pub(crate) fn role_source() -> RoleSource {
-    async fn ask(endpoint: SocketAddr) -> Option<(Role, u64)> {
-        let mut connection = Connection::open(endpoint).await.ok()?;
+    async fn ask(endpoint: SocketAddr, last: Option<Connection>) -> Answered<Connection> {
+        let mut connection = match last {
+            Some(connection) => connection,
+            None => Connection::open(endpoint).await.ok()?,
+        };
         let answer = connection.request("POST", "/v3/maintenance/status", b"{}").await.ok()?.1;
-        let status: Json = serde_json::from_slice(&answer).ok()?;
+        Some((connection, role_in(&answer)))
+    }
+    fn role_in(answer: &[u8]) -> Option<(Role, u64)> {
+        let status: Json = serde_json::from_slice(answer).ok()?;
         // The gateway writes numbers as text, and leaves out those that are 0.
         let leader = status["leader"].as_str()?;
         let role = match status["header"]["member_id"].as_str()? == leader {
@@ -221,7 +227,7 @@ pub(crate) fn role_source() -> RoleSource {
         };
         Some((role, status["raftTerm"].as_str()?.parse().ok()?))
     }
-    RoleSource(Arc::new(|endpoint| -> BoxFuture<'static, _> { Box::pin(ask(endpoint)) }))
+    role_connections::role_source(ask)
 }
 
 #[cfg(test)]

@@ -11,11 +11,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_cluster::{BoxFuture, RoleSource};
 use tribunal_history::{
-    ErrorClass, Function, NodeId, Object, Operation, Outcome, ProcessId, Role, Value,
+    ErrorClass, Function, NodeId, Object, Operation, Outcome, ProcessId, Value,
 };
 
 use crate::Remark;
 use crate::foreign::{Caller, Callers, ClientSetUp};
+use crate::role_connections::{self, Answered};
 use crate::stored_value::stored_value;
 pub(crate) use cluster::ClusterCallers;
 use primary::Nodes;
@@ -265,15 +266,21 @@ fn value(reply: Reply) -> Option<Value> {
 
 /// Asks a node for its role. Redis has no terms.
 pub(crate) fn role_source() -> RoleSource {
-    async fn ask(endpoint: SocketAddr) -> Option<(Role, u64)> {
-        let (_, reply) = primary::open(endpoint).await.ok()?;
-        Some((primary::role_in(&reply)?, 0))
+    async fn ask(endpoint: SocketAddr, last: Option<Connection>) -> Answered<Connection> {
+        let mut connection = match last {
+            Some(connection) => connection,
+            None => Connection::open(endpoint).await.ok()?,
+        };
+        let reply = connection.command(&["ROLE"]).await.ok()?;
+        Some((connection, primary::role_in(&reply).map(|role| (role, 0))))
     }
-    RoleSource(Arc::new(|endpoint| -> BoxFuture<'static, _> { Box::pin(ask(endpoint)) }))
+    role_connections::role_source(ask)
 }
 
 #[cfg(test)]
 mod tests {
+    use tribunal_history::Role;
+
     use super::primary::primary_of;
     use super::*;
 
