@@ -197,6 +197,18 @@ def a_spin_lock_lets_its_holder_run() -> object:
 
 
 @case
+def a_large_allocation_keeps_data_and_adds_zeros() -> object:
+    with tempfile.TemporaryFile(buffering=0) as file:
+        file.write(b"head")
+        results = []
+        for mode, start, mebibytes in (0, 1, 3), (0, 0, 2), (1, 0, 4), (0, -1, 2):
+            span = ctypes.c_long(start), ctypes.c_long(mebibytes << 20)
+            result = named(LIBC.fallocate(file.fileno(), mode, *span))
+            results.append((result, os.fstat(file.fileno()).st_size))
+        return results, os.pread(file.fileno(), 6, 0), os.pread(file.fileno(), 6, 3 << 20)
+
+
+@case
 def file_times_follow_the_clock() -> object:
     with tempfile.NamedTemporaryFile(buffering=0) as file:
         os.utime(file.name, (5, 7))

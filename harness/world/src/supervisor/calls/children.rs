@@ -80,6 +80,10 @@ impl World {
     pub(super) fn wait_for_child(&mut self, call: &Call) -> Handled {
         let options = if call.number == libc::SYS_wait4 { 2 } else { 3 };
         let args = call.args_with(options, call.args[options] | libc::WNOHANG as u64);
+        if args == call.args && args[options + 1] == 0 {
+            // Nothing waits, and no usage needs a correction.
+            return Ok(Outcome::Pass);
+        }
         let result = self.execute(call, call.number, &args)?;
         let has_child = match (call.number, call.args[2]) {
             (libc::SYS_wait4, _) => result != 0,

@@ -9,7 +9,11 @@ use nix::sys::stat::stat;
 use crate::HostId;
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, Handled, Outcome};
+use crate::supervisor::files::Kind;
 use crate::supervisor::proc_files::path_at;
+
+/// Largest number of bytes for which `fallocate` takes memory at once.
+const ALLOCATED_MAX: i64 = 1 << 20;
 
 /// File that the running thread's latest call may have changed. It may not exist before the call.
 pub(super) struct Touch {
@@ -53,8 +57,23 @@ impl World {
             | libc::SYS_unlinkat
             | libc::SYS_ftruncate
             | libc::SYS_fadvise64 => self.watch_file(call),
+            libc::SYS_fallocate => self.allocate(call),
             _ => Ok(Outcome::Pass),
         }
+    }
+
+    /// Allocates only the last byte of a large range in a file system in memory. Servers reserve
+    /// logs of many megabytes, which the kernel would have to fill with zeros.
+    fn allocate(&mut self, call: &Call) -> Handled {
+        let [fd, mode, start, length, ..] = call.args;
+        let file = self.file_of(call, call.int(0))?;
+        let Kind::Regular { device, .. } = self.file(file).kind else { return Ok(Outcome::Pass) };
+        let only_reserves = call.int(1) & !libc::FALLOC_FL_KEEP_SIZE == 0;
+        let is_large = start as i64 >= 0 && length as i64 > ALLOCATED_MAX;
+        if !(only_reserves && is_large && self.file_status.is_own(device)) {
+            return Ok(Outcome::Pass);
+        }
+        self.execute(call, call.number, &[fd, mode, start + length - 1, 1]).map(Outcome::Return)
     }
 
     /// Notes the time of the change that the kernel has made since the last stop.

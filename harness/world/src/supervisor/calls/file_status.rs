@@ -78,6 +78,10 @@ impl FileStatus {
         })
     }
 
+    pub(super) fn is_own(&self, device: u64) -> bool {
+        self.own_devices.contains(&device)
+    }
+
     pub(super) fn knows_write(&self, device: u64, inode: u64) -> bool {
         self.writes.contains_key(&(device, inode))
     }

@@ -74,14 +74,16 @@ impl World {
             "stat" => {
                 let text = read(path)?;
                 let (name, fields) = text.trim_end().rsplit_once(") ")?;
+                let [started, mapped, resident] =
+                    [started as u64, mapped << 12, resident].map(|it| it.to_string());
                 // The numbers are those of the manual page proc_pid_stat(5).
                 let fields = (3..).zip(fields.split(' ')).map(|(number, real)| match number {
-                    3 => state.map_or(real, |it| &it[..1]).to_owned(),
-                    4..=6 | 20 | 25..=28 | 38 | 45.. if id.as_raw() != 1 => real.to_owned(),
-                    22 => started.to_string(),
-                    23 => (mapped << 12).to_string(),
-                    24 => resident.to_string(),
-                    _ => "0".to_owned(),
+                    3 => state.map_or(real, |it| &it[..1]),
+                    4..=6 | 20 | 25..=28 | 38 | 45.. if id.as_raw() != 1 => real,
+                    22 => &started,
+                    23 => &mapped,
+                    24 => &resident,
+                    _ => "0",
                 });
                 format!("{name}) {}\n", fields.collect::<Vec<_>>().join(" "))
             }
