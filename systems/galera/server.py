@@ -32,6 +32,7 @@ def create(settings: str, folder: Path) -> None:
     unfinished = folder.with_name("unfinished")
     shutil.rmtree(unfinished, ignore_errors=True)
     login = ["--auth-root-authentication-method=normal", "--skip-name-resolve"]
+    login.append(f"--extra-file={Path(__file__).parent}/../sql/loopback.sql")
     quick = ["--wsrep-on=OFF", "--innodb-flush-log-at-trx-commit=0", "--skip-sync-frm"]
     command = ["mariadb-install-db", settings, f"--datadir={unfinished}", *login, *quick]
     subprocess.run(command, check=True)
