@@ -162,6 +162,19 @@ impl Network {
         self.sockets.get(&id).expect("invariant: a socket outlives all references to it")
     }
 
+    /// Sockets that Linux lists: those of TCP that listen or connect, and those of UDP with a port.
+    pub(crate) fn listed_sockets(
+        &self,
+        host: HostId,
+        protocol: Protocol,
+        is_v6: bool,
+    ) -> impl Iterator<Item = &Socket> {
+        self.sockets.values().map(|it| &**it).filter(move |it| {
+            (it.host, it.protocol, it.is_v6) == (host, protocol, is_v6)
+                && (it.state != State::Closed || protocol == Protocol::Udp && it.holds_port)
+        })
+    }
+
     fn socket_mut(&mut self, id: SocketId) -> &mut Socket {
         self.sockets.get_mut(&id).expect("invariant: a socket outlives all references to it")
     }

@@ -20,6 +20,7 @@ pub(super) const KEEP_INTERVAL: Name = (SOL_TCP, libc::TCP_KEEPINTVL);
 pub(super) const KEEP_COUNT: Name = (SOL_TCP, libc::TCP_KEEPCNT);
 pub(super) const USER_TIMEOUT: Name = (SOL_TCP, libc::TCP_USER_TIMEOUT);
 pub(super) const SYN_COUNT: Name = (SOL_TCP, libc::TCP_SYNCNT);
+pub(super) const FREE_BIND: Name = (SOL_IP, libc::IP_FREEBIND);
 const LOW_WATER: Name = (SOL_SOCKET, libc::SO_RCVLOWAT);
 const V6_ONLY: Name = (SOL_IPV6, libc::IPV6_V6ONLY);
 const ERRORS_V4: Name = (SOL_IP, libc::IP_RECVERR);
@@ -45,7 +46,7 @@ fn rule(name: Name) -> Option<(i32, Values)> {
     use Values::{Any, Between, Flag, Off};
     Some(match name {
         REUSE_ADDRESS | REUSE_PORT | KEEP_ALIVE | V6_ONLY | ERRORS_V4 | ERRORS_V6 => (0, Flag),
-        (SOL_IP, libc::IP_PKTINFO) | (SOL_IPV6, libc::IPV6_RECVPKTINFO) => (0, Flag),
+        FREE_BIND | (SOL_IP, libc::IP_PKTINFO) | (SOL_IPV6, libc::IPV6_RECVPKTINFO) => (0, Flag),
         KEEP_IDLE => (7_200, Between(1, 32_767)),
         KEEP_INTERVAL => (75, Between(1, 32_767)),
         KEEP_COUNT => (9, Between(1, 127)),
@@ -71,7 +72,7 @@ fn rule(name: Name) -> Option<(i32, Values)> {
         (SOL_SOCKET, libc::SO_DEBUG | libc::SO_TIMESTAMP)
         | (SOL_IP, libc::IP_MULTICAST_IF)
         | (SOL_IPV6, libc::IPV6_MULTICAST_IF)
-        | (SOL_IP, libc::IP_RECVTOS | libc::IP_RECVTTL | libc::IP_FREEBIND)
+        | (SOL_IP, libc::IP_RECVTOS | libc::IP_RECVTTL)
         | (SOL_IPV6, libc::IPV6_RECVTCLASS | libc::IPV6_RECVHOPLIMIT) => (0, Off),
         _ => return None,
     })

@@ -7,7 +7,7 @@ use nix::errno::Errno;
 use tribunal_history::{Random, Seed};
 
 use super::addresses::wildcard;
-use super::options::{REUSE_ADDRESS, REUSE_PORT};
+use super::options::{FREE_BIND, REUSE_ADDRESS, REUSE_PORT};
 use super::{Network, Protocol, Socket, SocketId, State};
 use crate::ids::HostId;
 
@@ -68,6 +68,7 @@ impl Network {
     pub(crate) fn bind(&mut self, id: SocketId, address: SocketAddr) -> Result<(), Errno> {
         let (socket, ip) = (self.socket(id), address.ip());
         let is_available = ip.is_unspecified()
+            || socket.options.is_on(FREE_BIND)
             || ip.is_multicast()
             || ip == Ipv4Addr::BROADCAST
             || self.host_at(socket.host, ip) == Some(socket.host);

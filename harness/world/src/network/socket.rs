@@ -55,14 +55,14 @@ impl Shutdown {
 
 /// Socket of either protocol. The part of the other protocol stays empty.
 pub(crate) struct Socket {
-    pub(super) id: SocketId,
+    pub(crate) id: SocketId,
     pub(super) host: HostId,
     pub(crate) protocol: Protocol,
     pub(crate) is_v6: bool,
     pub(crate) state: State,
     /// Own address. As on Linux, it may still name a port that the socket has released.
     pub(crate) local: SocketAddr,
-    pub(super) peer: Option<SocketAddr>,
+    pub(crate) peer: Option<SocketAddr>,
     pub(super) holds_port: bool,
     /// Whether `bind` named the port, which then outlasts a connection.
     pub(super) has_chosen_port: bool,

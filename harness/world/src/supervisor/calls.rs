@@ -13,6 +13,7 @@ mod polls;
 mod reads;
 mod rights;
 mod signals;
+mod socket_lists;
 mod sockets;
 mod syncs;
 mod table;

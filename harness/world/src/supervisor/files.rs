@@ -62,6 +62,11 @@ impl Files {
         Ok(Files { all, opened, sockets, in_transit, kernel_events })
     }
 
+    /// Placeholder of a socket, while a process has it open.
+    pub(super) fn placeholder(&self, socket: SocketId) -> Option<&OwnedFd> {
+        self.all.get(self.sockets.get(&socket)?)?.copy.as_ref()
+    }
+
     fn add(&mut self, kind: Kind, copy: Option<OwnedFd>) -> FileId {
         self.opened += 1;
         let id = FileId(self.opened);

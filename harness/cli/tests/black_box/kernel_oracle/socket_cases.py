@@ -14,6 +14,7 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
+IP_FREEBIND = 15
 SHORT = struct.pack("ll", 0, 20_000)
 DATA = random.Random(1).randbytes(1 << 20)
 
@@ -149,7 +150,25 @@ def datagrams() -> None:
             print(function(socket.fileno(), headers, count, net.MSG_DONTWAIT, None), headers[7::8])
 
 
+def lists() -> None:
+    with (
+        net.create_server(("::", 7001), family=net.AF_INET6, dualstack_ipv6=True) as server,
+        net.create_connection(("127.0.0.1", 7001), source_address=("", 7002)) as client,
+        server.accept()[0] as accepted,
+        net.socket(type=net.SOCK_DGRAM) as udp,
+    ):
+        show("foreign address", udp.bind, ("192.0.2.1", 7003))
+        udp.setsockopt(net.IPPROTO_IP, IP_FREEBIND, 1)
+        udp.bind(("192.0.2.1", 7003))
+        for socket, name in (server, "tcp6"), (client, "tcp"), (accepted, "tcp6"), (udp, "udp"):
+            inode = os.fstat(socket.fileno()).st_ino
+            print(os.readlink(f"/proc/self/fd/{socket.fileno()}") == f"socket:[{inode}]")
+            with open(f"/proc/net/{name}") as rows:
+                print([row[1:4] for row in map(str.split, rows) if row[9] == str(inode)])
+
+
 if __name__ == "__main__":
+    lists()
     shared_ports()
     options()
     large_write()

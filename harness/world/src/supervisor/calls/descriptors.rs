@@ -50,6 +50,11 @@ impl World {
     pub(super) fn new_socket(&mut self, call: &Call) -> Handled {
         match call.int(0) {
             libc::AF_INET | libc::AF_INET6 => self.create_socket(call),
+            // The kernel knows none of our sockets. Programs then read the lists in `/proc/net`.
+            libc::AF_NETLINK if call.int(2) == libc::NETLINK_SOCK_DIAG => {
+                self.gap(call.host, GapKind::Refused, "a list of sockets through netlink");
+                Err(Errno::EPROTONOSUPPORT)
+            }
             libc::AF_UNIX | libc::AF_NETLINK => Ok(Outcome::Pass),
             family => {
                 self.gap(call.host, GapKind::Refused, format!("a socket of family {family}"));

@@ -16,7 +16,7 @@ use tribunal_tracer::Clock;
 use super::file_names::Touch;
 use crate::ids::{HostId, MILLISECOND, SECOND, Time};
 use crate::supervisor::World;
-use crate::supervisor::call::{Call, DONE, Handled};
+use crate::supervisor::call::{Call, DONE, Handled, Outcome};
 use crate::supervisor::clocks::origin;
 use crate::supervisor::proc_files::path_at;
 
@@ -84,6 +84,16 @@ impl FileStatus {
 
     pub(super) fn knows_write(&self, device: u64, inode: u64) -> bool {
         self.writes.contains_key(&(device, inode))
+    }
+
+    /// Number that a host sees for the inode of a pipe, a socket or another file of the kernel.
+    pub(super) fn shown_inode(&mut self, host: HostId, inode: u64) -> u64 {
+        let inodes = self.inodes.entry(host).or_default();
+        if inodes.len() == ENTRIES_MAX {
+            inodes.clear();
+        }
+        let next = inodes.len() as u64 + 1;
+        *inodes.entry(inode).or_insert(next)
     }
 
     /// Number of a device that was mounted for this run, or by the kernel itself.
@@ -181,18 +191,35 @@ impl World {
             status.accessed = status.modified;
         }
         if is_kernel {
-            let inodes = files.inodes.entry(call.host).or_default();
-            if inodes.len() == ENTRIES_MAX {
-                inodes.clear();
-            }
-            let next = inodes.len() as u64 + 1;
-            status.inode = *inodes.entry(status.inode).or_insert(next);
+            status.inode = files.shown_inode(call.host, status.inode);
         }
         status.device = match self.machines.host_of_disk(status.device) {
             Some(host) => makedev(0, 8192 + u64::from(host.0)),
             None => files.shown_device(status.device),
         };
         Ok(())
+    }
+
+    /// Corrects the inode in a descriptor's link, such as `socket:[7]`.
+    pub(super) fn read_link(&mut self, call: &Call) -> Handled {
+        let first = usize::from(call.number == libc::SYS_readlinkat);
+        let (at, room) = (call.args[first + 1], call.int(first + 2) as usize);
+        let path = call.memory.path(call.args[first])?;
+        if path.file_name().and_then(|it| it.to_str()?.parse::<u32>().ok()).is_none() {
+            return Ok(Outcome::Pass);
+        }
+        let length = self.execute_unchanged(call)?;
+        let real = String::from_utf8(call.memory.bytes(at, length as usize)?).unwrap_or_default();
+        let parts = real.strip_suffix(']').and_then(|it| it.split_once(":["));
+        let Some((kind @ ("socket" | "pipe"), Ok(inode))) = parts.map(|it| (it.0, it.1.parse()))
+        else {
+            return Ok(Outcome::Return(length));
+        };
+        let shown = format!("{kind}:[{}]", self.file_status.shown_inode(call.host, inode));
+        let shown = &shown.as_bytes()[..shown.len().min(room)];
+        // A program that has cleared its buffer may look for the first zero.
+        call.memory.write_bytes(at, &vec![0; real.len()])?;
+        call.memory.write_bytes(at, shown).map(|()| Outcome::Return(shown.len() as i64))
     }
 
     pub(super) fn statfs(&mut self, call: &Call) -> Handled {

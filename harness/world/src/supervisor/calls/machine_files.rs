@@ -57,7 +57,14 @@ impl World {
                 let host = self.seed.child_at("host", call.host.0.into());
                 uuid(&mut host.child_at("boot", self.census(call.host).boots).random())
             }
-            _ => return self.process_file(path),
+            other => match other.rsplit_once("/net/") {
+                // The real list has only its heading.
+                Some((_, name)) => {
+                    let rows = self.socket_rows(call.host, name)?;
+                    read(path)? + &rows
+                }
+                None => return self.process_file(path),
+            },
         })
     }
 

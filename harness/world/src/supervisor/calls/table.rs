@@ -93,8 +93,8 @@ pub(super) const TABLE: &[(i64, &str, Treatment)] = table! {
     Emulated(World::use_file) => SYS_open SYS_openat SYS_openat2 SYS_creat SYS_unlink SYS_unlinkat
         SYS_rename SYS_renameat SYS_renameat2 SYS_mkdir SYS_mkdirat SYS_rmdir SYS_link SYS_linkat
         SYS_symlink SYS_symlinkat SYS_truncate SYS_ftruncate SYS_fallocate SYS_fadvise64 SYS_utime
-        SYS_utimes SYS_futimesat SYS_utimensat SYS_access SYS_faccessat SYS_faccessat2 SYS_readlink
-        SYS_readlinkat;
+        SYS_utimes SYS_futimesat SYS_utimensat SYS_access SYS_faccessat SYS_faccessat2;
+    Emulated(World::read_link) => SYS_readlink SYS_readlinkat;
     Emulated(World::stat) => SYS_stat SYS_lstat SYS_fstat SYS_newfstatat;
     Emulated(World::statx) => SYS_statx;
     Emulated(World::statfs) => SYS_statfs SYS_fstatfs;
