@@ -22,7 +22,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
-VERDICT = re.compile(r"(VALID|INVALID|UNKNOWN|HARNESS ERROR|[✓✗]|the regression test) ")
+VERDICT = re.compile(
+    r"(VALID|INVALID|UNKNOWN|HARNESS ERROR|[✓✗]|the regression test|reproduced|stopped) "
+)
 # Seconds for a command, and for its cleanup after an interrupt.
 COMMAND_TIMEOUT = 180
 CLEANUP_TIMEOUT = 30
@@ -30,13 +32,16 @@ CLEANUP_TIMEOUT = 30
 LONG_PARTITION = """{"tribunal_schedule": 1, "faults": [{
     "id": 1, "family": "partition", "kind": {"partition": {"shape": "one", "at_heal": "deliver"}},
     "targets": "leader", "at": "0s", "lasts": "12s"}]}"""
+LIVE_SHRINK = "tribunal shrink latest --system ./my-etcd --time-limit 30s"
 # The only changes to commands, for those that depend on luck or take minutes.
 CHANGES = {
     "tribunal hunt": "tribunal hunt --nemesis isolate-leader --operation-timeout 500ms",
     # A hunt's finding may be rare, and so may the result of a long shrinking.
-    "tribunal shrink": "tribunal run --schedule long-partition.json --option reads=serializable"
-    " --stop-on-violation; tribunal shrink",
+    LIVE_SHRINK: "tribunal run --schedule long-partition.json --option reads=serializable"
+    f" --stop-on-violation; {LIVE_SHRINK}",
     "--time-limit 30s": "--time-limit 3s",
+    "--time-limit 1m": "--time-limit 3s",
+    "virtual --nemesis isolate-leader,kill": "virtual --schedule long-partition.json",
     "--profile nightly": "--profile nightly --nemesis kill --time-limit 10s",
 }
 # Runs mostly wait, so a second reader takes these chapters meanwhile, with the earlier ones' files.
@@ -149,6 +154,13 @@ def read(pages: list[Path], is_second: bool) -> bool:
     return True
 
 
+def has_worlds(program: Path) -> bool:
+    if all(os.environ.get(f"TRIBUNAL_REQUIRE_{it}") for it in ("NAMESPACES", "TRACER")):
+        return True
+    tried = subprocess.run([program, "inside", "true"], capture_output=True, check=False)
+    return tried.returncode == 0
+
+
 def main() -> None:
     if len(sys.argv) not in (2, 3):
         sys.exit(__doc__)
@@ -160,6 +172,9 @@ def main() -> None:
     pages = sorted(folder.glob("[0-9]-*.md"))
     if not pages:
         sys.exit(f"error: {folder} has no chapters")
+    if not has_worlds(program):
+        print("SKIPPED the tutorial's chapter on virtual time, which this machine does not allow")
+        pages = [page for page in pages if "virtual" not in page.name]
     # The violations are intended, so they must not become annotations of this job.
     for name in ("GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"):
         os.environ.pop(name, None)
