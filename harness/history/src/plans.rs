@@ -9,3 +9,4 @@ pub(crate) mod script;
 pub(crate) mod test_file;
 pub(crate) mod topology;
 pub(crate) mod user_mix;
+pub(crate) mod world_timing;

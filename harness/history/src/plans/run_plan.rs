@@ -1,6 +1,6 @@
 //! A plan as Tribunal's own crates load, change and repeat it. `released/plan.rs` translates it.
 
-use crate::{ClaimLevel, FaultId, FaultSpec, Group, OwnParts, Plan, Topology};
+use crate::{ClaimLevel, FaultId, FaultSpec, Group, OwnParts, Plan, Topology, WorldTiming};
 
 /// All inputs of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,6 +15,8 @@ pub struct RunPlan {
     pub claimed: Vec<(ClaimLevel, Vec<String>)>,
     /// Parts of the workload that only its user has.
     pub own: OwnParts,
+    /// Branches and holds of a virtual run.
+    pub timing: WorldTiming,
 }
 
 impl RunPlan {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ClaimLevel, FaultAim, FaultId, Group, NodeId, Topology};
+use crate::{ClaimLevel, FaultAim, FaultId, Group, NodeId, Topology, WorldTiming};
 
 /// Content of `test.json`, which a run has unless all fields are empty. It holds names and numbers,
 /// never a command.
@@ -27,6 +27,10 @@ pub struct TestFile {
     /// Parts of the workload that only its user has.
     #[serde(skip_serializing_if = "OwnParts::is_empty")]
     pub own: OwnParts,
+    /// Branches and holds of a virtual run.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "WorldTiming::is_empty")]
+    pub timing: WorldTiming,
 }
 
 /// Parts of a workload that a stored run lacks, because they are programs or code of its user.
