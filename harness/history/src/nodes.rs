@@ -1,5 +1,6 @@
 //! Things that nodes report or are seen to do.
 
+pub(crate) mod exchanges;
 pub(crate) mod leadership;
 pub(crate) mod message;
 pub(crate) mod note;

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::Nanos;
 
 /// Virtual nanoseconds since the world began, or a span of them.
 pub(crate) type Time = i64;
@@ -10,6 +11,24 @@ pub(crate) type Time = i64;
 pub(crate) const MICROSECOND: Time = 1_000;
 pub(crate) const MILLISECOND: Time = 1_000_000;
 pub(crate) const SECOND: Time = 1_000_000_000;
+
+/// Time of the world at which that of the history is 0.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Origin(Time);
+
+impl Origin {
+    pub(crate) const fn before(now: Time, elapsed: Nanos) -> Origin {
+        Origin(now.saturating_sub_unsigned(elapsed.0))
+    }
+
+    pub(crate) const fn world_time(self, time: Nanos) -> Time {
+        self.0.saturating_add_unsigned(time.0)
+    }
+
+    pub(crate) fn history_time(self, time: Time) -> Nanos {
+        Nanos((time - self.0).max(0).unsigned_abs())
+    }
+}
 
 /// Virtual machine with its own name, addresses and clocks. Node `nK` runs on host K.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tribunal_cluster::launching::Order;
 use tribunal_cluster::{LinkState, NodeOutage};
-use tribunal_history::{Action, NodeId};
+use tribunal_history::{Action, Nanos, NodeId};
 
 use crate::Member;
 
@@ -24,6 +24,8 @@ pub(crate) enum Request {
     Open {
         nodes: u16,
         machines: Option<String>,
+        /// Present time of the history.
+        elapsed: Nanos,
     },
     /// Tells the owner of the calling thread's next child.
     NextChild(Member),

@@ -38,7 +38,7 @@ use std::time::Duration;
 use nix::unistd::Pid;
 use tribunal_history::Seed;
 
-use crate::ids::Time;
+use crate::ids::{Origin, Time};
 use crate::network::Network;
 use crate::sys::own_signals;
 use crate::trace::Trace;
@@ -70,6 +70,7 @@ pub(crate) struct Setup {
 /// State of a world.
 pub(crate) struct World {
     now: Time,
+    origin: Origin,
     seed: Seed,
     timing: timing::Timing,
     scheduler: scheduler::Scheduler,
@@ -102,6 +103,7 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
     let _ticks = own_signals::listen()?;
     let mut world = World {
         now: 0,
+        origin: Origin::default(),
         seed: setup.seed,
         timing: timing::Timing::draw(setup.seed.child("timing")),
         scheduler: scheduler::Scheduler::new(setup.seed.child("scheduler")),

@@ -51,7 +51,7 @@ pub(super) fn reproduce(
     let place = context.store.join(format!("replay-{:016x}", environment::random_bits()?));
     let mut made = 0;
     let last = loop {
-        let second = file.run_again(&prepared, &stored.folder, place.clone(), &counter)?;
+        let second = file.run_again(&prepared, &stored.folder, place.clone(), &Default::default(), &counter)?;
         made += 1;
         if made == times || !second.differences.is_empty() {
             break second;
@@ -79,7 +79,7 @@ pub(super) fn reproduce(
 }
 
 /// Reads the run's `world.json`, and checks that it and the record are as the run left them.
-fn read(stored: &StoredRun) -> Result<(WorldFile, Bundle), Failure> {
+pub(super) fn read(stored: &StoredRun) -> Result<(WorldFile, Bundle), Failure> {
     let (folder, id) = (&stored.folder, stored.folder.id());
     let refusal = |reason: String| {
         let help = format!("`tribunal run --plan {id}` repeats its plan");

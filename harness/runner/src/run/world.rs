@@ -113,7 +113,7 @@ fn repetition_row(
     counter: &InterruptCounter,
 ) -> Check {
     let kind = GateKind::RepeatsExactly;
-    match file.run_again(prepared, folder, folder.path().join(SECOND_FOLDER), counter) {
+    match file.run_again(prepared, folder, folder.path().join(SECOND_FOLDER), &Default::default(), counter) {
         Err(failure) => kind.row(failure.message),
         Ok(second) if second.differences.is_empty() => {
             let calls = with_thousands(second.calls);

@@ -87,7 +87,8 @@ impl VirtualHost {
 
     async fn create_setup(&mut self, nodes: u16) -> Result<HostSetup, ClusterError> {
         let machines = self.machines.as_ref().map(MachineOptions::to_text);
-        Request::Open { nodes, machines }.ask::<()>().map_err(broken)?;
+        let elapsed = self.options.origin.elapsed().into();
+        Request::Open { nodes, machines, elapsed }.ask::<()>().map_err(broken)?;
         self.nodes = nodes;
         let ledger = Arc::new(Ledger::create_for(Controller::of_world(), ROOT.as_ref(), RUN_ID)?);
         let HostSetup { places, links } = match self.options.messages {

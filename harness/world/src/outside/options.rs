@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_history::Seed;
 
 use super::base_environment;
+use crate::Looking;
 
 /// Program, files and limits of a world.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -37,6 +38,8 @@ pub struct WorldOptions {
     pub trace: Option<PathBuf>,
     /// Trace with which the calls are compared.
     pub expected: Option<PathBuf>,
+    /// Things to watch.
+    pub looking: Looking,
 }
 
 impl WorldOptions {
@@ -55,6 +58,7 @@ impl WorldOptions {
             real_limit: Duration::from_secs(3_600),
             trace: None,
             expected: None,
+            looking: Looking::default(),
         }
     }
 }

@@ -9,6 +9,7 @@ use tribunal_history::NodeId;
 
 use super::World;
 use super::call::Call;
+use crate::ids::Origin;
 use crate::layout::OWN_FOLDERS;
 use crate::protocol::Request;
 use crate::{GapKind, HostId};
@@ -24,7 +25,8 @@ impl World {
             Err(error) => return encode::<()>(Err(error.into())),
         };
         match request {
-            Request::Open { nodes, machines } => {
+            Request::Open { nodes, machines, elapsed } => {
+                self.origin = Origin::before(self.now, elapsed);
                 self.network.set_hosts(nodes);
                 return encode(machines.map_or(Ok(()), |it| self.open_machines(nodes, &it)));
             }

@@ -12,7 +12,7 @@ use tribunal_cluster::ClusterError;
 use tribunal_engine::{RunFolder, RunOutput, log_excerpts};
 use tribunal_history::{Digest, Nanos, with_thousands};
 use tribunal_systems::{maelstrom_command, maelstrom_words};
-use tribunal_world::{Ending, Interrupter, RunningWorld, WorldOptions};
+use tribunal_world::{Ending, Interrupter, Looking, RunningWorld, WorldOptions};
 
 use super::controller::{
     CONTROLLER_COMMAND, LINE_BYTES_MAX, Order, Report, Results, SetUpError, send,
@@ -39,7 +39,7 @@ pub(super) enum Purpose<'a> {
     /// Run that the user follows, with its position in a batch.
     First(Option<BatchPosition>),
     /// Run to compare with the one in this folder.
-    RepetitionOf(&'a RunFolder),
+    RepetitionOf(&'a RunFolder, &'a Looking),
 }
 
 /// World to start. Its `folder` has the files that a run begins with.
@@ -116,7 +116,8 @@ impl Launch<'_> {
         options.real_limit = REAL_TIME_MIN + SLOWDOWN_MAX * load;
         match self.purpose {
             Purpose::First(_) => options.trace = Some(self.folder.path().join(TRACE_FILE)),
-            Purpose::RepetitionOf(first) => {
+            Purpose::RepetitionOf(first, looking) => {
+                options.looking = looking.clone();
                 options.expected = Some(first.path().join(TRACE_FILE)).filter(|it| it.is_file());
                 options.keeps_data = false;
             }

@@ -4,8 +4,9 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{RunFolder, RunOutput};
-use tribunal_history::{Digest, Status, Trial, with_thousands};
+use tribunal_history::{Digest, Exchanges, Status, Trial, with_thousands};
 use tribunal_systems::Foreign;
+use tribunal_world::Looking;
 
 use super::fingerprint::Fingerprint;
 use super::inputs::Inputs;
@@ -35,6 +36,8 @@ pub(crate) struct SecondRun {
     pub(crate) differences: Vec<String>,
     /// Changes of programs and their surroundings, which may explain differences.
     pub(crate) changes: Vec<String>,
+    /// Messages and syncs of [`Looking::traffic`].
+    pub(crate) exchanges: Exchanges,
     begun: Trial,
     patience: Patience,
     output: RunOutput,
@@ -96,6 +99,7 @@ impl WorldFile {
         prepared: &PreparedTest,
         first: &RunFolder,
         place: PathBuf,
+        looking: &Looking,
         counter: &InterruptCounter,
     ) -> Result<SecondRun, Failure> {
         let failed = |error: &dyn std::fmt::Display| match counter.is_interrupted() {
@@ -110,7 +114,7 @@ impl WorldFile {
         if prepared.compresses {
             folder.compress_history().map_err(|it| failed(&it))?;
         }
-        let purpose = Purpose::RepetitionOf(first);
+        let purpose = Purpose::RepetitionOf(first, looking);
         let launch = Launch { prepared, inputs: &self.inputs, folder, purpose };
         let Ended { output, fingerprint, divergence } =
             launch.perform(counter).map_err(|it| failed(&it))?;
@@ -129,7 +133,8 @@ impl WorldFile {
             changes.push(format!("the files of the system have changed: {before}, now {now}"));
         }
         let (calls, trace, patience) = (now.calls, now.trace, self.inputs.patience);
-        Ok(SecondRun { calls, trace, differences, changes, begun, patience, output, scratch })
+        let exchanges = Exchanges::default();
+        Ok(SecondRun { calls, trace, differences, changes, exchanges, begun, patience, output, scratch })
     }
 
     fn differing_calls(&self, now: &Fingerprint, divergence: Option<String>) -> Option<String> {
