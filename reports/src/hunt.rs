@@ -1,6 +1,7 @@
 //! Result of a hunt, and its outputs. The items serve the runner, and are no promise to users.
 
 mod finding;
+mod live_tries;
 mod night;
 mod not_reached;
 mod page;
@@ -8,6 +9,8 @@ mod plot;
 mod words;
 
 pub use finding::{FindingState, HuntFinding, Streak};
+#[doc(hidden)]
+pub use live_tries::LiveTries;
 pub use night::Night;
 pub use not_reached::NotReached;
 
@@ -48,7 +51,7 @@ pub struct HuntReport {
     pub faults: u64,
     /// Time until the end of the search.
     pub seconds: f64,
-    /// Digest of all traces, for simulations.
+    /// Digest of all traces, for simulations and virtual worlds.
     pub digest: Option<String>,
     /// Earlier findings that were tried again, then the new ones.
     pub findings: Vec<HuntFinding>,

@@ -10,6 +10,7 @@ mod evidence;
 mod findings;
 mod known;
 mod live;
+mod live_tries;
 mod merge;
 mod planned;
 mod results;
@@ -18,6 +19,7 @@ mod round;
 mod search;
 mod state;
 mod turns;
+mod worlds;
 
 pub use merge::merge_hunts;
 pub use planned::HuntSettings;
@@ -158,6 +160,9 @@ impl RunningHunt<'_> {
         let turns = Turns::new(self.state.next_number, !self.policy.owed.is_empty());
         match self.planned.abilities().runs_in_parallel {
             true => self.search_in_rounds(turns, &stop),
+            false if first.cluster.is_virtual() => {
+                self.search_in_worlds(Pool::new(self.planned.live_jobs, first)?, turns, &stop)
+            }
             false => self.search_live(Pool::new(self.planned.live_jobs, first)?, turns, &stop),
         }
     }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tribunal_history::{Nanos, RunLine, Verdict};
 
+use super::LiveTries;
 use crate::known::Signature;
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};
@@ -75,6 +76,14 @@ pub struct HuntFinding {
     /// Violations of the example, by which a later hunt sees that they have become known.
     #[serde(default)]
     pub signatures: Vec<Signature>,
+    /// Whether a second run in a virtual world was the same as the first; `None` without one.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeats_exactly: Option<bool>,
+    /// Results in real time, if a virtual world has shown the failure.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub live: Option<LiveTries>,
 }
 
 /// Runs of a regression test without a violation. They add up over hunts.
@@ -141,6 +150,10 @@ impl HuntFinding {
         let hits = format!("{} of {}", thousands(self.hits), counted(runs, "run", "runs"));
         let Streak { passed, needed, .. } = self.streak;
         let streak = format!("{passed} of the {needed} runs that show it gone");
+        let repeats = self.repeats_exactly.map(|is_exact| match is_exact {
+            true => "the failing run repeats exactly".to_owned(),
+            false => "a second run differed from the failing one".to_owned(),
+        });
         let facts = [
             ("what", self.example.as_ref().map(what_happened)),
             ("also", Some(self.also.join("; "))),
@@ -149,6 +162,8 @@ impl HuntFinding {
             (if shrunk.is_some() { "needs" } else { "faults" }, Some(self.needs.clone())),
             ("shrunk", shrunk),
             ("hits", (self.hits > 0).then_some(hits)),
+            ("virtual", repeats),
+            ("live", self.live.as_ref().map(LiveTries::words)),
             ("passed", (self.state == FindingState::Undecided).then_some(streak)),
             ("since", (self.run == 0).then(|| self.hunt.clone())),
             ("note", Some(self.remark.clone())),

@@ -44,6 +44,10 @@ impl FlagList for HuntArgs {
                 "Further time for shrinking all findings; 0 for none [default: half of --budget, \
                  from 30s to 30m]",
             ),
+            arg!(--"live-runs" <N>).allow_hyphen_values(true).help(
+                "With --cluster virtual, the number of runs in real time that try each finding \
+                 [default: 5]",
+            ),
             flag("runs").alias(None).help("End the search after this number of runs"),
             flag("seed").help(
                 "Seed of the search; implies --fresh, so that the result can be repeated \
@@ -94,11 +98,12 @@ impl HuntArgs {
     /// The settings that the flags give.
     pub(super) fn settings(&self) -> (Settings, HuntSettings) {
         let given = &self.flags.matches;
-        let [budget, shrink_budget, shard] =
-            ["budget", "shrink-budget", "shard"].map(|id| given.get_one::<String>(id).cloned());
+        let [budget, shrink_budget, live_runs, shard] =
+            ["budget", "shrink-budget", "live-runs", "shard"]
+                .map(|id| given.get_one::<String>(id).cloned());
         let [fresh, continues] = ["fresh", "continue"].map(|id| given.get_flag(id));
         let continues = (fresh || continues).then_some(continues);
-        (self.flags.settings(), HuntSettings { budget, shrink_budget, shard, continues })
+        (self.flags.settings(), HuntSettings { budget, shrink_budget, live_runs, shard, continues })
     }
 }
 

@@ -1,6 +1,7 @@
 //! `tribunal hunt`: its verdict, its files, and the way from one hunt to the next.
 
 mod evidence;
+mod worlds;
 
 use std::fs;
 use std::path::PathBuf;

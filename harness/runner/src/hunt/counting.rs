@@ -53,6 +53,8 @@ impl RunningHunt<'_> {
         self.add_to_totals(&summary);
         let is_first = self.list_findings(&summary);
         self.counts.missed_data = self.counts.missed_data.take().or(inspection.missed_data);
+        let reach = inspection.reach.as_ref().filter(|_| self.planned.is_virtual());
+        let label = reach.map(|it| format!(", {}", candidate.label(it))).unwrap_or_default();
         let new = inspection.reach.map_or(0, |reach| self.search.learn(candidate, reach));
         // With a point only for each round, a short hunt would seem to rise steadily.
         let before = self.night.curve.last().map_or(0, |point| point.1);
@@ -63,7 +65,8 @@ impl RunningHunt<'_> {
                 (line.verdict, line.exit) = (tribunal_history::Verdict::Valid, 0);
             }
             let (number, words) = (self.report.runs.made, run_words(&line));
-            self.context.say(format!("[{number:>3}]  {new:>4} new   {}   {words}", line.workload));
+            let workload = line.workload;
+            self.context.say(format!("[{number:>3}]  {new:>4} new   {workload}{label}   {words}"));
         }
         let doubt = inspection.doubt.unwrap_or_else(|| "too few results".into());
         match summary.status {
@@ -182,7 +185,7 @@ impl RunningHunt<'_> {
         }
     }
 
-    fn line(&self, done: &FinishedRun) -> RunLine {
+    pub(super) fn line(&self, done: &FinishedRun) -> RunLine {
         let (context, id) = (self.context, &done.trial.run_id);
         let line = run_log::line(context, &self.planned.fixed, done, Some(&self.report.id), true);
         // No flags give the faults of such a run.

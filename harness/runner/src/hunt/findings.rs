@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Instant;
 
-use tribunal_history::Status;
+use tribunal_history::{GateKind, Status};
 use tribunal_reports::hunt::{FindingState, HuntFinding};
 
 use super::RunningHunt;
@@ -116,6 +116,8 @@ impl RunningHunt<'_> {
             }
             (finding.needs, finding.example) = (needs(&done), Some(line));
             finding.signatures = done.signatures(self.context);
+            let repetition = done.trial.health_row(GateKind::RepeatsExactly);
+            finding.repeats_exactly = repetition.and_then(|row| row.passed);
             finding.faults = done.trial.plan.schedule.faults.len();
             // The test is written now, in case the hunt is killed before it shrinks the run.
             finding.command = write_regression(self.context, &done, rate, &path)?;

@@ -14,57 +14,55 @@ use crate::plan::PreparedTest;
 use crate::run::sim_summary::summarize;
 use crate::run::{FinishedRun, SimSummary, attempt_with};
 
-/// Run in progress.
-pub(super) struct Started {
-    turn: Turn,
-    candidate: Candidate,
-    prepared: PreparedTest,
-}
+/// Run as the search has proposed it.
+pub(super) type Proposed = (Candidate, PreparedTest);
 
 impl RunningHunt<'_> {
     pub(super) fn search_live(
         &mut self,
-        mut pool: Pool<Started>,
+        mut pool: Pool<(Turn, Proposed)>,
         mut turns: Turns,
         stop: &InterruptCounter,
     ) -> Result<(), Failure> {
         let mut result = Ok(());
         while result.is_ok() && !self.is_over() {
             if self.goes_on(stop) && turns.taken < self.planned.runs && pool.has_room() {
-                let running: Vec<_> = pool.running().filter_map(|it| it.turn.target()).collect();
+                let running: Vec<_> = pool.running().filter_map(|it| it.0.target()).collect();
                 let round = turns.next_round(self, &running);
-                result = round.into_iter().try_for_each(|turn| self.start(&mut pool, turn));
-                let at_once = &mut self.report.runs.most_at_once;
-                *at_once = (pool.running().count() as u64).max(*at_once);
+                result = round.into_iter().try_for_each(|turn| {
+                    match turn.propose(&self.search) {
+                        Ok(proposed) => self.start(&mut pool, turn, proposed),
+                        Err(failure) => self.take(vec![(turn, Err(failure))])?,
+                    }
+                    Ok(())
+                });
             } else if pool.is_idle() {
                 break;
-            } else if let Some(Ended { tag, result: done }) = pool.wait() {
-                let tried = done.map(|done| self.inspect(&tag, done));
-                result = self.take(vec![(tag.turn, tried)]);
+            } else if let Some(Ended { tag: (turn, proposed), result: done }) = pool.wait() {
+                let tried = done.map(|done| self.inspect(&turn, proposed, done));
+                result = self.take(vec![(turn, tried)]);
             }
         }
         self.report.runs.interrupted += pool.running().count() as u64;
         result
     }
 
-    fn start(&mut self, pool: &mut Pool<Started>, turn: Turn) -> Result<(), Failure> {
-        let (candidate, mut prepared) = match turn.propose(&self.search) {
-            Ok(proposed) => proposed,
-            Err(failure) => return self.take(vec![(turn, Err(failure))]),
-        };
+    pub(super) fn start<T>(&mut self, pool: &mut Pool<(T, Proposed)>, tag: T, proposed: Proposed) {
+        let (candidate, mut prepared) = proposed;
         // The rest of the run may have a kind of failure that is not known yet.
         prepared.stop_on_violation = !self.planned.keep_going;
         let mut settings = self.planned.fixed.clone();
         // The whole folder of a passed run is removed.
         settings.batch.runs = Some(1);
-        let started = Started { turn, candidate, prepared: prepared.clone() };
+        let started = (tag, (candidate, prepared.clone()));
         pool.start(started, prepared, move |prepared| attempt_with(prepared, QUIET, &settings));
-        Ok(())
+        let at_once = &mut self.report.runs.most_at_once;
+        *at_once = (pool.running().count() as u64).max(*at_once);
     }
 
-    fn inspect(&self, started: &Started, done: FinishedRun) -> Tried {
-        let Started { turn, candidate, prepared } = started;
-        let inspection = Inspection::of(turn, prepared, &done.trial, &done.record);
+    pub(super) fn inspect(&self, turn: &Turn, proposed: Proposed, done: FinishedRun) -> Tried {
+        let (candidate, prepared) = proposed;
+        let inspection = Inspection::of(turn, &prepared, &done.trial, &done.record);
         let mut summary = summarize(done.trial.clone(), &done.record);
         if prepared.system.nodes().max == 1 || self.planned.fixed.nodes == Some(1) {
             pass_without_majority(&mut summary);
@@ -74,7 +72,7 @@ impl RunningHunt<'_> {
             summary.status = done.status_apart_in_batch();
         }
         let source = Source::Live(Box::new(done));
-        Tried { candidate: candidate.clone(), summary, inspection, source }
+        Tried { candidate, summary, inspection, source }
     }
 }
 

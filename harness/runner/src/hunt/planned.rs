@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use tribunal_history::{Nanos, Seed};
 
-use crate::clusters::{Abilities, ClusterKind, NAMESPACE, SIM, abilities};
+use crate::clusters::{Abilities, ClusterKind, NAMESPACE, PROCESS, SIM, VIRTUAL, abilities};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
-use crate::plan::{prepare, whole_number};
+use crate::plan::{PreparedTest, prepare, whole_number};
 use crate::settings::{BatchSettings, Settings, SiteSettings, keys, parse_time};
 use crate::store::node_data::DataLimits;
 use crate::store::shards::Shard;
+use crate::system::SystemUnderTest;
 use crate::{environment, parallel};
 
 const DEFAULT_BUDGET: Duration = Duration::from_secs(600);
@@ -20,6 +21,9 @@ const BUDGET_MAX: Duration = Duration::from_secs(365 * 86_400);
 const SHRINK_MIN: Duration = Duration::from_secs(30);
 const SHRINK_MAX: Duration = Duration::from_secs(1_800);
 const RUNS_MAX: i64 = 1_000_000_000;
+/// Default and largest value of `--live-runs`.
+const LIVE_RUNS: &str = "5";
+const LIVE_RUNS_MAX: i64 = 1_000;
 
 /// Keys of `run` that mean nothing to a hunt.
 const OTHER_KEYS: [&str; 14] = [
@@ -46,6 +50,8 @@ pub struct HuntSettings {
     pub budget: Option<String>,
     /// Further time for shrinking all findings.
     pub shrink_budget: Option<String>,
+    /// Number of live runs for each finding of a virtual world.
+    pub live_runs: Option<String>,
     /// Part of the hunt, as `2/8`.
     pub shard: Option<String>,
     /// Whether the hunt continues from the store. By default it does unless a seed is given.
@@ -77,6 +83,9 @@ pub(super) struct PlannedHunt {
     pub(super) jobs: u64,
     /// Number of live runs at a time, if the user has fixed it.
     pub(super) live_jobs: Option<i64>,
+    /// Cluster and number of the runs that try a virtual finding in real time, if there are any.
+    pub(super) live_cluster: Option<&'static str>,
+    pub(super) live_runs: i64,
     pub(super) keep_going: bool,
     pub(super) continues: bool,
 }
@@ -107,7 +116,10 @@ impl PlannedHunt {
             let message = format!("--shard {text} is not a part of a hunt");
             text.parse().map_err(|failure| Failure { message, ..failure })
         });
-        let (system, cluster) = system_and_cluster(context, settings)?;
+        let (plain, cluster) = test_and_cluster(context, settings)?;
+        let live_runs = live_runs(own, &cluster)?;
+        let live_cluster = (live_runs > 0)
+            .then(|| if has_namespaces(context, &*plain.system) { NAMESPACE } else { PROCESS });
         Ok(PlannedHunt {
             fixed: Settings {
                 cluster: Some(cluster.clone()),
@@ -115,7 +127,7 @@ impl PlannedHunt {
                 batch: BatchSettings::default(),
                 ..settings.clone()
             },
-            system,
+            system: plain.system.name(),
             cluster,
             // At most eight digits, which are easy to copy by hand.
             seed: Seed(settings.seed.unwrap_or(environment::random_bits()? % 100_000_000)),
@@ -127,6 +139,8 @@ impl PlannedHunt {
                 as u64,
             jobs: parallel::jobs(jobs)?,
             live_jobs: jobs,
+            live_cluster,
+            live_runs,
             keep_going,
             continues: own.continues.unwrap_or(settings.seed.is_none()),
         })
@@ -134,6 +148,10 @@ impl PlannedHunt {
 
     pub(super) fn abilities(&self) -> Abilities {
         abilities(&self.cluster)
+    }
+
+    pub(super) fn is_virtual(&self) -> bool {
+        self.cluster == VIRTUAL
     }
 
     /// Seed of the search, which differs between shards.
@@ -162,31 +180,47 @@ fn time(flag: &str, text: Option<&str>) -> Result<Option<Duration>, Failure> {
     parsed.map_err(|reason| usage(format!("{flag}: {reason}"), "give a time such as 10m"))
 }
 
-/// Names of the system and the cluster. Without a choice of the user or the system, the cluster is
-/// the fastest, or else the one with the most faults.
-fn system_and_cluster(
+fn live_runs(own: &HuntSettings, cluster: &str) -> Result<i64, Failure> {
+    match (own.live_runs.as_deref(), cluster) {
+        (text, VIRTUAL) => whole_number("--live-runs", text.unwrap_or(LIVE_RUNS), 0, LIVE_RUNS_MAX),
+        (None, _) => Ok(0),
+        (Some(_), _) => {
+            let message =
+                format!("--live-runs is for virtual worlds, but the cluster is {cluster}");
+            Err(usage(message, "add --cluster virtual, or leave it out"))
+        }
+    }
+}
+
+fn fits(cluster: &str, system: &dyn SystemUnderTest) -> bool {
+    ClusterKind::named(cluster).is_ok_and(|it| it.refuses(system).is_none())
+}
+
+fn has_namespaces(context: &Context, system: &dyn SystemUnderTest) -> bool {
+    let program = context.program.as_deref();
+    fits(NAMESPACE, system) && program.is_some_and(|it| tribunal_namespace::probe(it).is_ok())
+}
+
+/// A test of the system, and the name of the cluster. Without a choice of the user or the system,
+/// that is the fastest, or else the one with the most faults.
+fn test_and_cluster(
     context: &Context,
     settings: &Settings,
-) -> Result<(&'static str, String), Failure> {
+) -> Result<(PreparedTest, String), Failure> {
     // Faults and options may need the cluster that is still to be chosen.
     let Settings { system, maelstrom, workload, cluster, sites, origins, .. } = settings.clone();
     let plain = Settings { nemesis: Some("none".into()), origins, ..Settings::default() };
     let test =
         prepare(&Settings { system, maelstrom, workload, cluster, sites, ..plain }, context)?;
     let system = &*test.system;
-    let fits = |name| ClusterKind::named(name).is_ok_and(|it| it.refuses(system).is_none());
-    let has_namespaces = |program| tribunal_namespace::probe(program).is_ok();
     let is_chosen = settings.cluster.is_some()
         || system.programs().is_some_and(|it| it.default_cluster().is_some());
-    let cluster = if !is_chosen && fits(SIM) {
+    let cluster = if !is_chosen && fits(SIM, system) {
         SIM
-    } else if !is_chosen
-        && fits(NAMESPACE)
-        && context.program.as_deref().is_some_and(has_namespaces)
-    {
+    } else if !is_chosen && has_namespaces(context, system) {
         NAMESPACE
     } else {
         test.cluster.name
     };
-    Ok((system.name(), cluster.to_owned()))
+    Ok((test, cluster.to_owned()))
 }

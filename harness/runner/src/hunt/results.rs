@@ -119,6 +119,7 @@ impl RunningHunt<'_> {
             },
             None => {}
         }
+        self.try_findings_live();
         if !self.unshrunk.is_empty() && !self.planned.shrink_budget.is_zero() {
             // The last save reports an error that lasts.
             let _ = self.save();
@@ -142,8 +143,8 @@ impl RunningHunt<'_> {
         add_memory(&mut report, self.search.memory());
         (report.nights, report.seconds) = (self.state.nights.clone(), self.night.seconds);
         report.page = self.folder.join(PAGE).display().to_string();
-        report.digest =
-            self.planned.abilities().repeats_exactly.then(|| format!("{:016x}", tallies.digest()));
+        let is_exact = self.planned.abilities().repeats_exactly || self.planned.is_virtual();
+        report.digest = is_exact.then(|| format!("{:016x}", tallies.digest()));
         report.counted = self.counts.remarks.iter().map(|(what, n)| (what.clone(), *n)).collect();
         report.not_reached = Some(self.scope.not_reached(&tallies.evidence));
         self.state.note_topics(&self.policy.tried_in_vain(&tallies.evidence), &tallies.evidence);

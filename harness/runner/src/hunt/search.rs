@@ -5,6 +5,7 @@
 
 mod candidate;
 mod cores;
+mod election_lines;
 mod memory;
 mod menu;
 mod programs;
@@ -15,6 +16,7 @@ mod sizes;
 mod storms;
 #[cfg(test)]
 mod tests;
+mod timing;
 mod variation;
 mod yields;
 
@@ -26,7 +28,7 @@ pub(crate) use scope::{Scope, Target};
 
 use std::collections::BTreeSet;
 
-use tribunal_history::{FaultProfile, Random, Seed};
+use tribunal_history::{FaultProfile, Random, Seed, WorldTiming};
 
 use crate::clusters::SIM;
 use crate::context::Context;
@@ -89,6 +91,10 @@ impl Search {
 
     fn is_simulated(&self) -> bool {
         self.usual.plan.cluster == SIM
+    }
+
+    const fn is_virtual(&self) -> bool {
+        self.usual.cluster.is_virtual()
     }
 
     /// Number of runs to propose before the search learns from them.
@@ -155,6 +161,10 @@ impl Search {
         let mut test = prepare(&candidate.settings(&self.given), &self.usual.context)?;
         test.is_checked_briefly = test.cluster.abilities().has_virtual_time;
         test.fitting.timeline = Some(std::sync::Arc::default());
+        let WorldTiming { branches, holds, equipment } = candidate.timing.clone();
+        let timing = &mut test.fitting.test.timing;
+        (timing.branches, timing.holds) = (branches, holds);
+        timing.equipment.extend(equipment);
         Ok(test)
     }
 
@@ -172,8 +182,21 @@ impl Search {
         let mut candidate = Candidate { is_varied: true, ..kept.clone() };
         let test = self.without_faults(&candidate)?;
         let mut sequences = Sequences::new(self, &test, &candidate, random);
-        variation::vary(&mut candidate, point, &mut sequences);
-        Ok(Some(candidate))
+        if !self.is_virtual() {
+            variation::vary(&mut candidate, point, &mut sequences);
+            return Ok(Some(candidate));
+        }
+        // A run whose nodes get other disks or clocks differs from its start.
+        let equipment =
+            |it: &Candidate| self.prepared(it).map(|it| it.fitting.test.timing.equipment);
+        candidate.timing.equipment = equipment(&candidate)?;
+        sequences.keep_repeatable();
+        let mut drawn = (0..DRAWS_MAX).map(|_| {
+            let mut varied = candidate.clone();
+            variation::vary_in_world(&mut varied, point, &mut sequences);
+            varied
+        });
+        Ok(drawn.find(|it| equipment(it).is_ok_and(|parts| parts == it.timing.equipment)))
     }
 
     /// Takes what a run has reached. Returns the number of new things.

@@ -72,6 +72,8 @@ impl State {
         let mut finding = finding.clone();
         // The run's folder may be gone by the next hunt.
         finding.example = None;
+        // These are about the programs of this hunt.
+        (finding.repeats_exactly, finding.live) = (None, None);
         self.findings.retain(|(_, it)| test_name(it) != test_name(&finding));
         self.findings.insert(0, (now(), finding));
     }

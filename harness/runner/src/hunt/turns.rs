@@ -5,6 +5,10 @@ use super::search::{Candidate, Search, StorageTurn, Target};
 use crate::failure::Failure;
 use crate::plan::PreparedTest;
 
+/// Number of runs in worlds before the first targeted one. These reach much of the claim anyway,
+/// and find more.
+const UNTARGETED_WORLDS: u64 = 16;
+
 /// Run of a hunt, with the number that gives its seed.
 pub(super) enum Turn {
     Drawn(u64),
@@ -68,7 +72,9 @@ impl Turns {
         if let Some(turn) = hunt.search.storage_turn(taken).filter(|_| taken > 0 || !is_targeted) {
             return vec![Turn::Storage(next + taken, turn)];
         }
-        if is_targeted {
+        let is_early = hunt.planned.is_virtual()
+            && (1..UNTARGETED_WORLDS.min(hunt.planned.runs / 2)).contains(&taken);
+        if is_targeted && !is_early {
             let evidence = &hunt.counts.tallies.evidence;
             let urgent = hunt.policy.tried_in_vain(evidence);
             let targets = hunt.scope.next_targets(evidence, &urgent, running, size);

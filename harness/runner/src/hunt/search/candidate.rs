@@ -3,11 +3,15 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::{Nanos, Random, Schedule};
+use tribunal_history::{Nanos, Random, Schedule, WorldTiming};
 use tribunal_nemesis::SequenceBuilder;
 
+use super::reach::{Point, Reach};
 use crate::released::schedule_file::WrittenSchedule;
 use crate::settings::Settings;
+
+/// Name under which the flags and the yields have the kind of load.
+pub(super) const LOAD: &str = "load";
 
 /// Everything that the search chooses for a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +32,18 @@ pub(crate) struct Candidate {
     pub(super) is_varied: bool,
     #[serde(with = "crate::released::hunt_steps")]
     pub(super) steps: SequenceBuilder,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) timing: WorldTiming,
+    /// Time of the history at which the load began, once the run has been made in a world.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) load_began: Nanos,
+    /// Point up to which a world should repeat the run that this one varies.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) origin: Option<Point>,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 impl Candidate {
@@ -49,6 +65,15 @@ impl Candidate {
 
     pub(super) fn set_option(&mut self, name: &str, value: &dyn ToString) {
         self.options.insert(name.to_owned(), value.to_string());
+    }
+
+    /// Words for the kind of a run in a world, which has reached these things.
+    pub(crate) fn label(&self, reach: &Reach) -> String {
+        match self.origin {
+            Some(point) if reach.points.contains(&point) => format!("branch at {}", point.time),
+            Some(point) => format!("branch before {}", point.time),
+            None => self.flags.get(LOAD).map_or("targeted", String::as_str).to_lowercase(),
+        }
     }
 
     /// Settings of the run. Those that the user gave take precedence.

@@ -3,9 +3,10 @@
 use tribunal_history::{Action, ClaimLevel, Nanos, Random, Seed, Trigger};
 use tribunal_nodes::Config;
 
+use super::candidate::LOAD;
 use super::menu::{level, members, weighted};
 use super::sequences::Sequences;
-use super::{Candidate, Search, Target, one_of, storms};
+use super::{Candidate, Search, Target, one_of, storms, timing};
 use crate::failure::Failure;
 use crate::plan::progress_bound;
 use crate::plan::{DrawnSettings, PreparedTest};
@@ -65,8 +66,6 @@ const LOADS: [Load; 12] = [
     (Style::Ordinary, 2_000, 1),
     (Style::Burst, 1_000, 2),
 ];
-/// Name under which the yields have these loads.
-const LOAD: &str = "load";
 
 fn name_of((style, operations, _): Load) -> String {
     format!("{style:?} {operations}")
@@ -112,10 +111,15 @@ fn draw_within(search: &Search, tries: u32, random: &mut Random) -> Result<Candi
     } else if style == Style::Storm {
         if source.random.chance(1, 4) {
             source.add_bad_network(&mut candidate);
+        } else if search.is_virtual() {
+            source.add_slow_network(&mut candidate);
         }
         storms::fill(&mut candidate, Nanos::ZERO, &mut source);
     } else if let Some(item) = source.item().filter(|_| source.random.chance(3, 4)) {
         source.add_nemesis(&mut candidate, item);
+    }
+    if search.is_virtual() {
+        timing::add_holds(&mut candidate, Nanos::ZERO, &mut source);
     }
     Ok(candidate)
 }
@@ -162,7 +166,7 @@ fn set_load(
     candidate.pace = pace;
     candidate.load =
         if search.given.time_limit.is_some() { test.plan.time_limit } else { pace.times(paces) };
-    if search.is_simulated() {
+    if search.is_simulated() || search.is_virtual() {
         candidate.set("rate", &(operations * 1_000 / candidate.load.as_millis().max(1)).max(1));
     }
     if style.is_mild() {

@@ -1,8 +1,9 @@
 //! Memory of a hunt: how often it reached each thing, and the runs that reached rare ones.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::{Action, Random, Trigger};
+use tribunal_history::{Action, Nanos, Random, Trigger};
 
+use super::election_lines::ElectionLines;
 use super::menu::weighted;
 use super::programs::MeasuredTimes;
 use super::reach::{Point, SORTS, THINGS, THINGS_OF_SORT};
@@ -23,6 +24,7 @@ const LOOKS_MAX: usize = 100;
 const RUN_COST: u32 = 700;
 /// Number of kept runs from which on yields count.
 const FIRST_KEPT: usize = 30;
+const FIRST_KEPT_OF_WORLDS: usize = 8;
 
 /// State that a hunt stores.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -33,6 +35,8 @@ pub(crate) struct Memory {
     /// In order of action and shape.
     events: Vec<KnownEvent>,
     pub(super) times: MeasuredTimes,
+    #[serde(default, skip_serializing_if = "ElectionLines::is_empty")]
+    pub(super) election_lines: ElectionLines,
 }
 
 /// Run that was the first to reach something.
@@ -118,6 +122,7 @@ impl Memory {
     /// not summed.
     pub(crate) fn absorb(&mut self, other: Memory) {
         self.times.absorb(other.times);
+        self.election_lines.absorb(other.election_lines);
         for (ours, theirs) in self.counts.0.iter_mut().zip(other.counts.0) {
             *ours = theirs.max(*ours);
         }
@@ -136,8 +141,12 @@ impl Memory {
     }
 
     pub(super) fn learn(&mut self, mut candidate: Candidate, reach: Reach) -> usize {
-        let Reach { mut points, events, began, cost, times, is_unknown } = reach;
-        let cost = RUN_COST + cost;
+        let Reach { mut points, events, began, cost, times, is_unknown, world } = reach;
+        let (cost, is_virtual) = (RUN_COST.saturating_add(cost), world.is_some());
+        if let Some(world) = world {
+            candidate.load_began = world.load_began;
+            self.election_lines.add(world.election_lines);
+        }
         let mut gain = 0.0;
         self.times.absorb(times);
         for event in events {
@@ -154,7 +163,8 @@ impl Memory {
             *count == 1
         });
         // The first runs gain much whatever their settings, and variations repeat their parents.
-        if !candidate.is_varied && self.kept.len() >= FIRST_KEPT {
+        let first_kept = if is_virtual { FIRST_KEPT_OF_WORLDS } else { FIRST_KEPT };
+        if !candidate.is_varied && self.kept.len() >= first_kept {
             let judged = f64::from(u8::from(!is_unknown));
             self.yields.add(&candidate, Yield { runs: 1.0, judged, gain, cost: cost.into() });
         }
@@ -162,7 +172,9 @@ impl Memory {
         if new > 0 {
             candidate.steps.retain(|step| {
                 let time = began.iter().find(|(id, _)| *id == step.fault.id);
-                time.map(|(_, time)| step.began = *time).is_some()
+                step.began = time.map_or(Nanos::MAX, |(_, time)| *time);
+                // In a world, a fault that never began may still have asked the nodes for roles.
+                time.is_some() || is_virtual
             });
             let points: Vec<_> = points.into_iter().step_by(new.div_ceil(POINTS_MAX)).collect();
             self.keep(Kept { candidate, points, cost });

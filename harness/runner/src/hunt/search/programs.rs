@@ -1,7 +1,7 @@
 //! Choices for unmodified programs.
 //!
-//! An hour holds some hundred runs, too few to find good settings by feedback alone. So a round
-//! has one run of each [style](styles::STYLES), and then one variation of a kept run.
+//! An hour holds some hundred live runs, too few to find good settings by feedback alone. So a
+//! round has one run of each [style](styles::STYLES), and then one variation of a kept run.
 
 mod fault_pool;
 mod shapes;
@@ -10,6 +10,7 @@ mod styles;
 #[cfg(test)]
 mod tests;
 mod times;
+mod worlds;
 
 pub(crate) use storage::StorageTurn;
 pub(super) use storage::draw_storage;
@@ -37,6 +38,9 @@ pub(super) fn draw(
     number: u64,
     random: &mut Random,
 ) -> Result<Candidate, Failure> {
+    if search.is_virtual() {
+        return worlds::draw(search, number, random);
+    }
     let (given, runs) = (&search.given, STYLES.len() as u64 + 1);
     let (round, row) = ((number / runs) as usize, (number % runs) as usize);
     if row == STYLES.len()
@@ -65,7 +69,7 @@ pub(super) fn draw(
         }
         Faults::Sequences(_) if !pool.is_empty() => {
             candidate.load = load(times.load(round));
-            shapes::fill(&mut candidate, style, &pool, times, source);
+            shapes::fill(&mut candidate, style, &pool, times, &mut source);
         }
         _ => candidate.set("nemesis", &nemeses_in_turn(&source, pool.is_given, round + row)),
     }
@@ -83,6 +87,9 @@ pub(super) fn draw_targeted(
         Candidate { level: target.level, pace: times.failover, ..Candidate::new(random) };
     candidate.set("workload", &target.workload);
     STYLES[0].clients.draw(&mut candidate, &times, random);
+    if search.is_virtual() {
+        candidate.set("rate", &worlds::TARGETED_RATE);
+    }
     let test = search.without_faults(&candidate)?;
     let items = Sequences::new(search, &test, &candidate, random).items_for(target);
     if !items.is_empty() {

@@ -7,6 +7,7 @@ use tribunal_history::{
     Action, Digest, FaultFamily, FaultId, LogPosition, Nanos, NodeId, Phase, Record, Trial, Verdict,
 };
 
+use super::election_lines::ElectionLines;
 use super::memory::KnownEvent;
 use super::programs::MeasuredTimes;
 use crate::plan::PreparedTest;
@@ -33,7 +34,7 @@ enum ThingSort {
 }
 
 /// Moment at which a run first reached a thing.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Point {
     pub(super) thing: u32,
     /// Time since the load began.
@@ -49,11 +50,19 @@ pub(crate) struct Reach {
     pub(super) events: Vec<KnownEvent>,
     /// Installed faults with their times since the load began.
     pub(super) began: Vec<(FaultId, Nanos)>,
-    /// Number of events in all phases.
+    /// Number of events in all phases; in a world, of system calls.
     pub(super) cost: u32,
     pub(super) times: MeasuredTimes,
     /// Whether a checker had no verdict.
     pub(super) is_unknown: bool,
+    pub(super) world: Option<WorldReach>,
+}
+
+/// Facts that only a search in worlds uses.
+#[derive(Debug, Default)]
+pub(super) struct WorldReach {
+    pub(super) load_began: Nanos,
+    pub(super) election_lines: ElectionLines,
 }
 
 /// State of a node according to the observations so far.
@@ -105,11 +114,21 @@ impl Reach {
         let span = (load.began, load.ended.unwrap_or(Nanos::MAX));
         let times =
             test.system.programs().map(|_| MeasuredTimes::of(span, &record.faults, timeline));
+        let world = test.cluster.is_virtual().then(|| WorldReach {
+            load_began: load.began,
+            election_lines: ElectionLines::of(timeline, span),
+        });
         Reach {
+            world,
             times: times.unwrap_or_default(),
             is_unknown: trial.findings.iter().any(|it| it.verdict == Verdict::Unknown),
             ..Reach::read(timeline, record, nodes, span)
         }
+    }
+
+    /// Takes the system calls of a world as its cost.
+    pub(crate) fn set_calls(&mut self, calls: u64) {
+        self.cost = calls.try_into().unwrap_or(u32::MAX);
     }
 
     fn read(

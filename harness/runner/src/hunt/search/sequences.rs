@@ -1,13 +1,14 @@
 //! Draws faults, and ties them to events and to each other.
 
 use tribunal_history::{
-    Action, ClaimLevel, Effect, FaultFamily, FaultLimit, FaultSpec, Nanos, PacketFault,
+    Action, ClaimLevel, Effect, FaultFamily, FaultLimit, FaultSpec, Nanos, NodeId, PacketFault,
     PartitionShape, Place, PlannedKind, Random, Seed, Targets, Trigger,
 };
 use tribunal_nemesis::{FaultTimes, GenerateOptions, SequenceBuilder};
 use tribunal_sim::{Conditions, Delay};
 
 use super::menu::{Item, has_nodes_for, members, weighted};
+use super::reach::Point;
 use super::{Candidate, Memory, Search, Target, one_of};
 use crate::clusters::SIM;
 use crate::plan::PreparedTest;
@@ -17,6 +18,9 @@ const REPEATED_MAX: usize = 24;
 
 /// Longest usual delay of a bad network, as for `packet`. Promises about time rely on it.
 const DELAY_MAX: Nanos = Nanos::from_millis(200);
+
+/// Usual time for a message and a sync in a world without faults.
+const WORLD_HOP: Nanos = Nanos::from_millis(1);
 
 /// Source of the faults of one run.
 pub(super) struct Sequences<'a> {
@@ -34,6 +38,10 @@ pub(super) struct Sequences<'a> {
     pub(super) has_cuts: bool,
     /// Usual time for a message and a sync; `None` in a live run.
     hop: Option<Nanos>,
+    /// Line for which faults wait instead of a new leader.
+    election_line: Option<&'a str>,
+    /// Whether `--nemesis` names targets or kinds, as in `kill:all`.
+    pub(super) has_given_aims: bool,
 }
 
 /// Whether any time and any nodes are fair for this fault. Nemeses limit how many nodes leave for
@@ -73,6 +81,8 @@ impl<'a> Sequences<'a> {
         let medium = (test.cluster.medium)(&test.plan, &*test.system);
         let options = GenerateOptions { medium, members: members(test), ..Default::default() };
         let items = search.menu.within(test, level.as_ref());
+        let is_sampled = search.is_virtual() && test.system.programs().is_some();
+        let election_line = is_sampled.then(|| search.memory.election_lines.draw(random)).flatten();
         Sequences {
             random,
             memory: &search.memory,
@@ -84,7 +94,9 @@ impl<'a> Sequences<'a> {
             pace: candidate.pace,
             variant: candidate.variant,
             has_cuts: false,
-            hop: hop(test),
+            hop: if search.is_virtual() { Some(world_hop(candidate)) } else { hop(test) },
+            election_line,
+            has_given_aims: search.given.nemesis.as_ref().is_some_and(|it| it.contains(':')),
         }
     }
 
@@ -128,6 +140,49 @@ impl<'a> Sequences<'a> {
         self.hop = self.hop.map(|hop| if fault.reorder_ppm == 0 { hop + fault.delay } else { hop });
         let kind = PlannedKind::Packet { direction: None, fault };
         candidate.steps.push(FaultSpec::new(kind, Targets::All));
+    }
+
+    /// Gives all links of a world one delay, so that a fault can come between two messages.
+    pub(super) fn add_slow_network(&mut self, candidate: &mut Candidate) {
+        if self.items.iter().any(|item| item.name == "packet") {
+            let delay = self.time(-7, -5).min(DELAY_MAX);
+            let fault = PacketFault { delay, ..PacketFault::default() };
+            let kind = PlannedKind::Packet { direction: None, fault };
+            candidate
+                .steps
+                .push(FaultSpec { overlaps: true, ..FaultSpec::new(kind, Targets::All) });
+            self.hop = Some(world_hop(candidate));
+        }
+    }
+
+    /// Leaves out the faults from which a program must recover before the next one comes.
+    pub(super) fn keep_repeatable(&mut self) {
+        use FaultFamily::{Disk, DiskLoss, Membership};
+        if self.test.system.programs().is_some() {
+            self.items
+                .retain(|it| !it.is_own && !matches!(it.info.family, Disk | DiskLoss | Membership));
+        }
+    }
+
+    /// Nodes that faults may choose.
+    pub(super) fn harmed_nodes(&self) -> Vec<NodeId> {
+        let topology = self.test.test().topology(self.test.plan.nodes);
+        NodeId::all(self.test.plan.nodes).filter(|node| topology.is_harmed(*node)).collect()
+    }
+
+    /// Whether faults may name the nodes of this point.
+    pub(super) fn may_aim_at(&self, point: Point) -> bool {
+        let harmed = self.harmed_nodes();
+        !self.has_given_aims && point.peer.iter().chain([&point.node]).all(|it| harmed.contains(it))
+    }
+
+    /// The event, or one that shows the same sooner.
+    pub(super) fn soonest(&self, mut trigger: Trigger) -> Trigger {
+        let is_election = trigger.event == Action::Becomes && trigger.what == "leader";
+        if let Some(line) = self.election_line.filter(|_| is_election) {
+            (trigger.event, trigger.what) = (Action::Prints, line.to_owned());
+        }
+        trigger
     }
 
     /// Adds the faults that `--nemesis` would draw, at a random interval.
@@ -254,7 +309,7 @@ impl<'a> Sequences<'a> {
             trigger.event = Action::Sends;
         }
         trigger.delay = self.delay();
-        Some(trigger)
+        Some(self.soonest(trigger))
     }
 
     /// Time from an event to a fault: none, that of a few messages, or anything up to the pace.
@@ -362,6 +417,14 @@ impl<'a> Sequences<'a> {
             family == item.info.family || is_claimed && has_nodes_for(self.test, family)
         };
         drawn.into_iter().map(limited).filter(fits).collect()
+    }
+}
+
+/// A slow network for the whole load is the first fault of its run.
+fn world_hop(candidate: &Candidate) -> Nanos {
+    match candidate.steps.first().map(|step| step.fault.kind()) {
+        Some(PlannedKind::Packet { fault, .. }) => WORLD_HOP + fault.delay,
+        _ => WORLD_HOP,
     }
 }
 

@@ -2,6 +2,7 @@
 //! A stable cluster only repeats itself.
 
 mod cuts;
+mod successions;
 
 use tribunal_history::{
     FaultFamily, FaultId, FaultSpec, LinkHeal, Nanos, NodeId, Place, PlannedKind, Targets,
@@ -22,6 +23,8 @@ enum Kind {
     Cuts(Cuts),
     /// Clients are held back and released together, and a fault of any family meets their requests.
     Waves,
+    /// Several leaders in a row are cut off within their first messages.
+    Successions,
 }
 
 /// Kinds of storms with their weights.
@@ -31,6 +34,14 @@ const WITH_ELECTIONS: &[(Kind, u64)] = &[
     (Kind::Cuts(Cuts::Flapping), 1),
     (Kind::Cuts(Cuts::Partial), 2),
     (Kind::Waves, 1),
+];
+const IN_WORLDS: &[(Kind, u64)] = &[
+    (Kind::Successions, 6),
+    (Kind::Cuts(Cuts::AtElections), 1),
+    (Kind::Cuts(Cuts::OfLeader), 1),
+    (Kind::Cuts(Cuts::Flapping), 1),
+    (Kind::Cuts(Cuts::Partial), 1),
+    (Kind::Waves, 2),
 ];
 const WITHOUT_ELECTIONS: &[(Kind, u64)] = &[
     (Kind::Cuts(Cuts::OfLeader), 1),
@@ -49,6 +60,8 @@ pub(super) fn fill(candidate: &mut Candidate, from: Nanos, source: &mut Sequence
         let room = (STEPS_MAX - candidate.steps.len()) / (count - number) as usize;
         let (from, to) = (from + length.times(number), from + length.times(number + 1));
         let roles = one_of(source.random, &[&["leader"][..], &["leader", "candidate"]]);
+        // Samples of a program's roles miss most candidates.
+        let roles = if source.test.system.programs().is_some() { &roles[..1] } else { roles };
         Storm { candidate, source, from, to, room, bridge: None, roles }.add();
     }
 }
@@ -68,7 +81,11 @@ struct Storm<'a, 'b> {
 
 impl Storm<'_, '_> {
     fn add(mut self) {
-        let all = if self.election().is_some() { WITH_ELECTIONS } else { WITHOUT_ELECTIONS };
+        let all = match self.election() {
+            Some(_) if self.source.test.cluster.is_virtual() => IN_WORLDS,
+            Some(_) => WITH_ELECTIONS,
+            None => WITHOUT_ELECTIONS,
+        };
         let weights: Vec<u64> = all.iter().map(|(_, weight)| *weight).collect();
         let (kind, _) = all[weighted(self.source.random, &weights).unwrap_or(0)];
         let (end, is_partial) =
@@ -83,6 +100,12 @@ impl Storm<'_, '_> {
         match kind {
             Kind::Cuts(cuts) => self.add_cuts(cuts),
             Kind::Waves => self.add_waves(),
+            Kind::Successions => self.add_successions(),
+        }
+        // Further faults would disturb most of its elections.
+        let is_complete = kind == Kind::Successions && self.candidate.steps.len() > first;
+        if is_complete && self.source.random.chance(3, 4) {
+            return;
         }
         let added = self.candidate.steps[first..].iter().map(|step| &step.fault);
         let outages = added.filter(|it| !is_partial && it.family() != FaultFamily::Client);

@@ -1,13 +1,15 @@
 //! Variations of a kept run.
 
-use tribunal_history::{Link, Nanos, Targets};
+use tribunal_history::{At, FaultId, Link, Nanos, Targets};
 
 use super::reach::Point;
 use super::sequences::{Sequences, has_centre, is_movable, is_of_links};
-use super::{Candidate, one_of, storms};
+use super::{Candidate, one_of, storms, timing};
 
 /// Longest load of a variation, in paces.
 const LOAD_PACES_MAX: u64 = 60;
+/// Time before its wait from which a fault lets a live driver ask for roles more often.
+const WATCH_LEAD: Nanos = Nanos::from_millis(400);
 
 /// Changes a kept run, which reached something rare at `point`.
 pub(super) fn vary(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
@@ -24,6 +26,35 @@ pub(super) fn vary(candidate: &mut Candidate, point: Point, source: &mut Sequenc
     }
 }
 
+/// As [`vary`], for a run in a world. It goes on with another order of threads, and mostly with
+/// other faults.
+pub(super) fn vary_in_world(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
+    // A run that fits its faults has no schedule that could be continued.
+    let can_branch = !candidate.steps.is_empty()
+        && point.time + candidate.pace.times(5) < candidate.pace.times(LOAD_PACES_MAX)
+        && source.may_aim_at(point);
+    if can_branch && source.random.chance(3, 4) {
+        branch(candidate, point, source);
+    }
+    timing::branch(candidate, point, source);
+}
+
+/// Faults that were due or waited for their events by this time.
+fn waiting_by(candidate: &Candidate, time: Nanos) -> Vec<FaultId> {
+    let began = |id| candidate.steps.iter().find(|it| it.fault.id == id).map(|it| it.began);
+    let waiting = candidate.steps.iter().filter(|step| {
+        let latest = if step.fault.on.is_some() { time + WATCH_LEAD } else { time };
+        match step.fault.at {
+            At::Time(at) => at <= latest,
+            At::After { fault, delay } => {
+                began(fault).is_some_and(|began| began <= time && began + delay <= latest)
+            }
+            _ => true,
+        }
+    });
+    waiting.map(|step| step.fault.id).collect()
+}
+
 /// Keeps the run up to the point, and goes on with other faults.
 fn branch(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
     let keeps_rest = source.random.chance(1, 3);
@@ -33,6 +64,9 @@ fn branch(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
         true => point.time.since(delay + Nanos::from_micros(2)),
         false => point.time + delay + Nanos::from_micros(1),
     };
+    // Waiting faults ask for roles, so a world would differ without them.
+    let is_virtual = source.test.cluster.is_virtual();
+    let waiting = if is_virtual { waiting_by(candidate, point.time) } else { Vec::new() };
     candidate.steps.retain(|step| {
         let is_in_force =
             step.began < at && step.fault.lasts.is_some_and(|it| step.began + it > at);
@@ -40,7 +74,7 @@ fn branch(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
             let more = if source.random.chance(2, 3) { source.delay() } else { source.time(0, 3) };
             step.fault.lasts = Some(at.since(step.began) + more);
         }
-        step.began <= point.time || keeps_rest
+        step.began <= point.time || keeps_rest || waiting.contains(&step.fault.id)
     });
     let more = candidate.pace.times(one_of(source.random, &[5, 8, 12]));
     candidate.load = (at + more).min(candidate.pace.times(LOAD_PACES_MAX));

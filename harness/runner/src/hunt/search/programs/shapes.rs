@@ -45,12 +45,12 @@ pub(super) enum Shape {
 }
 
 /// Gives a run the sequences of its style, from a pool that is not empty.
-pub(super) fn fill<'a>(
-    candidate: &'a mut Candidate,
+pub(super) fn fill(
+    candidate: &mut Candidate,
     style: &Style,
-    pool: &'a FaultPool,
+    pool: &FaultPool,
     times: Times,
-    source: Sequences<'a>,
+    source: &mut Sequences<'_>,
 ) {
     let (Faults::Sequences(shapes), load) = (style.faults, candidate.load) else { return };
     let is_slow = source.random.chance(style.slow_of_four, 4);
@@ -72,18 +72,18 @@ pub(super) fn fill<'a>(
     }
 }
 
-struct Writer<'a> {
+struct Writer<'a, 'b> {
     candidate: &'a mut Candidate,
     pool: &'a FaultPool,
     times: Times,
-    source: Sequences<'a>,
+    source: &'a mut Sequences<'b>,
     /// First fault of the latest sequence.
     first: Option<FaultId>,
     /// Time from its start, or from that of the load, until the nodes of that sequence are back.
     span: Nanos,
 }
 
-impl Writer<'_> {
+impl Writer<'_, '_> {
     fn sequence(&mut self, shape: Shape) {
         let (sample, lasts) = match shape {
             Shape::Failover | Shape::Successor => self.failover(),
@@ -98,7 +98,7 @@ impl Writer<'_> {
         match shape {
             Shape::Successor if self.source.test.observable(Action::Becomes) => {
                 let (mut next, lasts) = self.placed(OUTAGES, &[Place::Node]);
-                next.on = Some(Trigger::new(Action::Becomes, "leader"));
+                next.on = Some(self.source.soonest(Trigger::new(Action::Becomes, "leader")));
                 self.follow(next, Nanos::ZERO, lasts);
             }
             Shape::Nested => {
@@ -243,7 +243,8 @@ impl Writer<'_> {
     /// Begins a sequence after the last one, when some operations have succeeded again.
     fn open(&mut self, mut sample: FaultSpec, lasts: Nanos) -> Option<FaultId> {
         let mut served = Trigger::new(Action::Answers, "ok");
-        served.skip = self.source.random.between(20, 60) as u32;
+        let least = if self.source.test.cluster.is_virtual() { 4 } else { 20 };
+        served.skip = self.source.random.between(least, 3 * least) as u32;
         sample.on = Some(served);
         let delay = self.span + REST;
         self.span = self.absence(&sample, lasts);

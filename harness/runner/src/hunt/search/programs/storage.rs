@@ -11,11 +11,13 @@ use tribunal_nemesis::STEPS_MAX;
 
 use super::styles::STORAGE;
 use super::times::Times;
+use super::worlds::STORAGE_RATE;
 use super::{choose_workload, draw_options};
 use crate::failure::Failure;
+use crate::hunt::search::candidate::LOAD;
 use crate::hunt::search::menu::{self, Item};
 use crate::hunt::search::sequences::Sequences;
-use crate::hunt::search::{Candidate, Search};
+use crate::hunt::search::{Candidate, Search, timing};
 use crate::plan::PreparedTest;
 
 /// Number of runs of a hunt of which the last is a storage run.
@@ -37,6 +39,8 @@ const ERRORS: [&str; 11] = {
 };
 /// Shortest load of a run of cuts.
 const CUTS_LOAD: Nanos = Nanos::from_secs(30);
+/// The same in a world, where each restart costs processor time but hardly any virtual time.
+const WORLD_CUTS_LOAD: Nanos = Nanos::from_secs(10);
 /// Length of a kill or a plain cut.
 const OUTAGE: Nanos = Nanos::from_millis(20);
 /// Length of a fault that waits for a call.
@@ -73,6 +77,9 @@ impl Search {
             [false, false] => return None,
             [true, false] => (Disk, turn),
             [false, true] => (Power, turn),
+            // A world's runs follow each other, so the cuts, which find more, come first.
+            [true, true] if self.is_virtual() && turn % 3 == 2 => (Disk, turn / 3),
+            [true, true] if self.is_virtual() => (Power, turn - turn / 3),
             [true, true] if turn.is_multiple_of(3) => (Disk, turn / 3),
             [true, true] => (Power, turn - turn / 3 - 1),
         };
@@ -105,6 +112,10 @@ pub(in crate::hunt::search) fn draw_storage(
         candidate.set("nodes", &search.fewest_nodes());
     }
     STORAGE.draw(&mut candidate, &times, random);
+    if search.is_virtual() {
+        candidate.set("rate", &STORAGE_RATE);
+        candidate.set(LOAD, &"storage");
+    }
     if family == Power && !is_small {
         // The loss of an unacknowledged write shows only if a client has read its key.
         candidate.set_option("keys", &2);
@@ -121,6 +132,7 @@ pub(in crate::hunt::search) fn draw_storage(
             ERRORS.len() - usize::from(is_small),
             (ERROR_TIME + times.restart + rest(&test, times)).times(ERRORS.len() as u64),
         ),
+        _ if search.is_virtual() => (STEPS_MAX, WORLD_CUTS_LOAD.max(times.restart.times(8))),
         _ => (STEPS_MAX, CUTS_LOAD.max(times.set_up.times(3)).max(times.restart.times(10))),
     };
     candidate.load = if search.given.time_limit.is_some() { test.plan.time_limit } else { load };
@@ -147,6 +159,9 @@ pub(in crate::hunt::search) fn draw_storage(
             next = next + CALL_WAIT;
         }
         (last, delay) = (candidate.steps.follow(last, delay, fault), next);
+    }
+    if search.is_virtual() {
+        timing::add_holds(&mut candidate, times.set_up, &mut source);
     }
     Ok(candidate)
 }
@@ -176,6 +191,10 @@ fn brief_fault(name: &str, source: &mut Sequences<'_>) -> Option<FaultSpec> {
     served.skip = source.random.between(3, 10) as u32;
     // Right after an answer, a node is seldom between a write and its sync.
     served.delay = Nanos::from_millis(source.random.between(0, 40));
+    // Only a world can strike before the sync that follows an early answer.
+    if is_outage && source.test.cluster.is_virtual() && source.random.chance(2, 3) {
+        served.delay = Nanos::ZERO;
+    }
     let lasts = Some(if is_outage { OUTAGE } else { CALL_WAIT });
     Some(FaultSpec { on: Some(served), lasts, overlaps: true, ..fault })
 }

@@ -23,6 +23,7 @@ pub(super) enum Faults {
     /// Those of `--nemesis`. They wait for a failover, however long it takes.
     Fitted,
     Sequences(&'static [Shape]),
+    Storms,
 }
 
 /// Values from which a load is drawn.
@@ -46,72 +47,77 @@ const USUAL: Clients = Clients {
 /// Clients that find lost data. With many keys, a later write seldom hides the loss.
 pub(super) const STORAGE: Clients = Clients { rate: "200", keys: &[16, 32], ..USUAL };
 
-const MIXED: Style = Style {
+pub(super) const MIXED: Style = Style {
     clients: USUAL,
     faults: Faults::Sequences(&[Single, Nested, Relay, Successor, AtEvent, AtEvent]),
     slow_of_four: 1,
     suits_fewest_nodes: false,
 };
 
-pub(super) const STYLES: [Style; 7] = [
-    // First, because the others need the time of a failover.
-    Style { faults: Faults::Fitted, ..MIXED },
-    // Races between clients, also in the creation of keys.
-    Style {
-        clients: Clients {
-            counts: &[10, 20],
-            rate: "max",
-            keys: &[3, 6],
-            writes_per_key: &[2, 4, 8],
-            // Under full load, clients that give up and start again would overload the machine.
-            are_patient: true,
-        },
-        faults: Faults::None,
-        suits_fewest_nodes: true,
-        ..MIXED
+/// `FITTED` is first, because the others need the time of a failover.
+pub(super) const STYLES: [Style; 7] = [FITTED, RACES, FAILOVERS, CRASHES, UNSEEN, STALLS, MIXED];
+
+pub(super) const FITTED: Style = Style { faults: Faults::Fitted, ..MIXED };
+
+/// Races between clients, also in the creation of keys.
+pub(super) const RACES: Style = Style {
+    clients: Clients {
+        counts: &[10, 20],
+        rate: "max",
+        keys: &[3, 6],
+        writes_per_key: &[2, 4, 8],
+        // Under full load, clients that give up and start again would overload the machine.
+        are_patient: true,
     },
-    // Stale answers around a change of leader.
-    Style {
-        clients: Clients { counts: &[15, 24], rate: "200", keys: &[1, 2], ..USUAL },
-        faults: Faults::Sequences(&[Failover, Failover, Successor]),
-        slow_of_four: 3,
-        ..MIXED
+    faults: Faults::None,
+    suits_fewest_nodes: true,
+    ..MIXED
+};
+
+/// Stale answers around a change of leader.
+pub(super) const FAILOVERS: Style = Style {
+    clients: Clients { counts: &[15, 24], rate: "200", keys: &[1, 2], ..USUAL },
+    faults: Faults::Sequences(&[Failover, Failover, Successor]),
+    slow_of_four: 3,
+    ..MIXED
+};
+
+/// Lost data.
+pub(super) const CRASHES: Style = Style {
+    clients: STORAGE,
+    faults: Faults::Sequences(&[Crash, Crash, Crash, Relay]),
+    slow_of_four: 0,
+    suits_fewest_nodes: true,
+};
+
+/// Clients wait through a whole fault, so a server may give them a wrong outcome afterwards.
+pub(super) const UNSEEN: Style = Style {
+    clients: Clients { counts: &[30], rate: "200", keys: &[32, 128], are_patient: true, ..USUAL },
+    faults: Faults::Sequences(&[Unseen, Unseen, Nested]),
+    slow_of_four: 3,
+    ..MIXED
+};
+
+/// Requests and answers that arrive after others have taken over the same keys.
+pub(super) const STALLS: Style = Style {
+    clients: Clients {
+        counts: &[12, 18],
+        keys: &[2, 4],
+        writes_per_key: &[1_024],
+        are_patient: true,
+        ..USUAL
     },
-    // Lost data.
-    Style {
-        clients: STORAGE,
-        faults: Faults::Sequences(&[Crash, Crash, Crash, Relay]),
-        slow_of_four: 0,
-        suits_fewest_nodes: true,
-    },
-    // Clients wait through a whole fault, so a server may give them a wrong outcome afterwards.
-    Style {
-        clients: Clients {
-            counts: &[30],
-            rate: "200",
-            keys: &[32, 128],
-            are_patient: true,
-            ..USUAL
-        },
-        faults: Faults::Sequences(&[Unseen, Unseen, Nested]),
-        slow_of_four: 3,
-        ..MIXED
-    },
-    // Requests and answers that arrive after others have taken over the same keys.
-    Style {
-        clients: Clients {
-            counts: &[12, 18],
-            keys: &[2, 4],
-            writes_per_key: &[1_024],
-            are_patient: true,
-            ..USUAL
-        },
-        faults: Faults::Sequences(&[Stall]),
-        slow_of_four: 2,
-        ..MIXED
-    },
-    MIXED,
-];
+    faults: Faults::Sequences(&[Stall]),
+    slow_of_four: 2,
+    ..MIXED
+};
+
+/// Only for worlds. Keys last long, so that a node with a wrong copy is still asked for it.
+pub(super) const STORM: Style = Style {
+    clients: Clients { counts: &[3, 6, 9], keys: &[1, 2, 6], writes_per_key: &[128], ..USUAL },
+    faults: Faults::Storms,
+    ..MIXED
+};
 
 impl Clients {
     pub(super) fn draw(&self, candidate: &mut Candidate, times: &Times, random: &mut Random) {

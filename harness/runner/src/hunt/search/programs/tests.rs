@@ -1,3 +1,5 @@
+mod worlds;
+
 use tribunal_engine::Timeline;
 use tribunal_history::{
     Action, At, FaultFamily, FaultId, FaultRecord, NodeId, Observation, PlannedFault, PlannedKind,

@@ -23,6 +23,9 @@ pub(super) enum Cuts {
 impl Storm<'_, '_> {
     pub(super) fn add_cuts(&mut self, cuts: Cuts) {
         let Some(cut) = self.source.fault_among(&|it| it.name == "partition") else { return };
+        if self.source.harmed_nodes().len() < 2 {
+            return;
+        }
         self.source.has_cuts = true;
         let (pace, end) = (self.candidate.pace, self.to);
         let is_reactive = cuts == Cuts::AtElections;
@@ -80,7 +83,7 @@ impl Storm<'_, '_> {
     pub(super) fn election(&mut self) -> Option<Trigger> {
         let mut trigger = Trigger::new(Action::Becomes, one_of(self.source.random, self.roles));
         trigger.delay = self.source.delay();
-        self.source.has_seen(&trigger).then_some(trigger)
+        self.source.has_seen(&trigger).then(|| self.source.soonest(trigger))
     }
 
     fn with_any_heal(&mut self, cut: &FaultSpec) -> FaultSpec {
@@ -101,7 +104,7 @@ impl Storm<'_, '_> {
     }
 
     fn shuffled_nodes(&mut self) -> Vec<NodeId> {
-        let mut nodes: Vec<_> = NodeId::all(self.source.test.plan.nodes).collect();
+        let mut nodes = self.source.harmed_nodes();
         self.source.random.shuffle(&mut nodes);
         nodes
     }

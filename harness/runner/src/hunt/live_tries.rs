@@ -1,0 +1,82 @@
+//! Tries the findings of virtual worlds in real time. The result changes no verdict, because a
+//! real machine may seldom have the timing that a failure needs.
+
+use tribunal_engine::RunFolder;
+use tribunal_history::Status;
+use tribunal_reports::hunt::LiveTries;
+
+use super::RunningHunt;
+use super::round::QUIET;
+use crate::failure::Failure;
+use crate::parallel::Pool;
+use crate::replay::ReplaySettings;
+use crate::replay::live_plan::plan_for_cluster;
+use crate::run::{FailureKind, FinishedRun, attempt, run_log, timed_failures};
+use crate::settings::Settings;
+use crate::store::stored::StoredRun;
+use crate::store::{discard, find_run};
+
+impl RunningHunt<'_> {
+    /// Uses the first run of each new finding. Its many faults have more chances than the few of
+    /// the shrunk run.
+    pub(super) fn try_findings_live(&mut self) {
+        let Some(cluster) = self.planned.live_cluster else { return };
+        let latest = RunFolder::find(&self.context.store, "latest");
+        for (position, kind, run_id) in self.unshrunk.clone() {
+            let mut tries = LiveTries::default();
+            cluster.clone_into(&mut tries.cluster);
+            if let Err(failure) = self.try_live(&run_id, &kind, &mut tries) {
+                tries.remark = failure.message;
+            } else if self.interrupts.is_interrupted() {
+                "the hunt was interrupted".clone_into(&mut tries.remark);
+            }
+            self.report.findings[position].live = Some(tries);
+        }
+        // Only the shortcut is lost if this fails.
+        let _ = latest.map(|latest| latest.make_latest(&self.context.store));
+    }
+
+    fn try_live(&self, id: &str, kind: &FailureKind, tries: &mut LiveTries) -> Result<(), Failure> {
+        self.context.say(format!("trying it in real time, on cluster {}: {kind}", tries.cluster));
+        let (folder, trial) = find_run(&self.context.store, id)?;
+        let Settings { system, maelstrom, .. } = self.planned.fixed.clone();
+        let settings = ReplaySettings { system, maelstrom, ..ReplaySettings::default() };
+        let stored = StoredRun { folder, trial };
+        let (test, _) = plan_for_cluster(self.context, &settings, &stored, &tries.cluster)?;
+        let (mut pool, mut started) = (Pool::new(self.planned.live_jobs, &test)?, 0);
+        loop {
+            let is_wanted = started < self.planned.live_runs && !self.interrupts.is_interrupted();
+            if is_wanted && pool.has_room() {
+                started += 1;
+                pool.start((), test.clone(), |test| attempt(test, QUIET));
+            } else if pool.is_idle() {
+                return Ok(());
+            } else if let Some(ended) = pool.wait() {
+                self.count_try(&ended.result?, kind, tries);
+            }
+        }
+    }
+
+    /// Keeps only the first run with the same failure, and the first with another.
+    fn count_try(&self, done: &FinishedRun, kind: &FailureKind, tries: &mut LiveTries) {
+        // As in `replay`: one checker has several names for the effects of one bug.
+        let is_same = |it: &FailureKind| !it.is_expected && it.checker == kind.checker;
+        let is_same = timed_failures(&done.trial).iter().any(|it| is_same(&it.0));
+        let status = done.status_apart_in_batch();
+        let count = match status {
+            Status::Invalid if is_same => &mut tries.same,
+            Status::Invalid => &mut tries.other,
+            Status::Valid => &mut tries.passed,
+            _ => &mut tries.undecided,
+        };
+        *count += 1;
+        if status == Status::Invalid && *count == 1 {
+            let line = self.line(done);
+            run_log::append(self.context, &line);
+            tries.kept.push(line.run_id);
+        } else {
+            done.failure.iter().for_each(|failure| tries.remark.clone_from(&failure.message));
+            discard(self.context, &done.trial.run_id);
+        }
+    }
+}
