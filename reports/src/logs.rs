@@ -14,7 +14,7 @@ pub(crate) mod view;
 
 use serde::Serialize;
 
-pub use crate::run::page::render_run_html;
+pub use crate::run::page::{Repetitions, render_run_html};
 pub use clues::Clues;
 pub use kind::Line;
 pub use merged::{Filter, Merged, Merger};

@@ -12,7 +12,7 @@ use tribunal_docker::{DISK_KEEPER_COMMAND, run_disk_keeper};
 use tribunal_namespace::{HUB_COMMAND, INIT_COMMAND};
 use tribunal_remote::kubernetes::{LOADER_FLAG, POD_COMMAND, run_in_pod};
 use tribunal_runner::unstable::{CONTROLLER_COMMAND, run_controller};
-use tribunal_world::{INSIDE_COMMAND, WORLD_COMMAND};
+use tribunal_world::{INSIDE_COMMAND, VISIT_COMMAND, WORLD_COMMAND};
 
 use crate::exit::{Exit, Failure};
 use crate::output;
@@ -33,6 +33,7 @@ pub(crate) fn dispatch() -> Option<ExitCode> {
         INIT_COMMAND => tribunal_namespace::run_init(),
         WORLD_COMMAND => tribunal_world::run_world(),
         INSIDE_COMMAND => return Some(tribunal_world::run_inside(args.collect()).into()),
+        VISIT_COMMAND => return Some(tribunal_world::run_visit(&Vec::from_iter(args)).into()),
         CONTROLLER_COMMAND => control_world(),
         _ => return None,
     };

@@ -1,11 +1,12 @@
 //! `tribunal replay`: repeats recorded runs.
 
 mod args;
+mod look_args;
 
 pub(crate) use args::ReplayArgs;
 
 use tribunal_runner::ClusterKind;
-use tribunal_runner::unstable::{ReplaySettings, Settings, replay};
+use tribunal_runner::unstable::{ReplaySettings, Settings, find_inevitable, look, replay};
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
@@ -30,12 +31,23 @@ pub(crate) fn command(cli: &Cli, args: &ReplayArgs) -> Result<Exit, Failure> {
     // Refuse wrong flags once, and not for each run.
     settings.times()?;
     args.cluster.as_deref().map(ClusterKind::named).transpose()?;
+    let looking = args.look.settings(cli.format);
+    if looking.is_some() && args.runs.len() > 1 {
+        let message = "--pcap, --calls and --until look inside one run";
+        return Err(Failure::new(Exit::Usage, message, "name only one"));
+    }
     let (mut worst, mut documents) = (None, Vec::new());
     for name in &args.runs {
         let context = cli.context();
         let replayed = project::for_stored(&context, &flags, &args.project, name).and_then(|it| {
             (settings.system, settings.maelstrom) = (it.system, it.maelstrom);
-            replay(&context, &settings, name)
+            if args.inevitable {
+                return find_inevitable(&context, &settings, name);
+            }
+            match &looking {
+                Some(looking) => look(&context, (&settings, looking), name),
+                None => replay(&context, &settings, name),
+            }
         });
         let exit = match replayed {
             Err(failure) if args.runs.len() == 1 => return Err(failure),

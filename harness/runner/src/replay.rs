@@ -1,12 +1,16 @@
 //! Repeats a recorded run. A simulated or virtual one is reproduced byte for byte. On a live
 //! cluster the schedule is repeated several times, and the failures are counted.
 
+mod inevitable;
 mod live;
-mod live_plan;
+pub(crate) mod live_plan;
+pub(crate) mod look;
 mod rate;
 mod reproduce;
 mod tally;
 mod world;
+
+pub use inevitable::find_inevitable;
 
 use serde_json::Value;
 use tribunal_history::{RunState, Status};

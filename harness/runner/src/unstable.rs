@@ -18,7 +18,8 @@ pub use crate::plan::{
 pub use crate::regression::{Retested, run_regression};
 #[cfg(feature = "schema")]
 pub use crate::released::schedule_file::WrittenSchedule;
-pub use crate::replay::{ReplaySettings, replay};
+pub use crate::replay::look::{LookSettings, ProcessChoice, StopPlace, look};
+pub use crate::replay::{ReplaySettings, find_inevitable, replay};
 pub use crate::run::known::{Addition, add_known};
 pub use crate::run::logs::log_report;
 pub use crate::run::sim::trace;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::Nanos;
+use tribunal_history::{Nanos, NodeId};
 
 /// Virtual nanoseconds since the world began, or a span of them.
 pub(crate) type Time = i64;
@@ -37,6 +37,10 @@ pub struct HostId(pub u16);
 impl HostId {
     /// Host of the controller and the clients.
     pub const CONTROLLER: HostId = HostId(0);
+
+    pub(crate) fn node(self) -> Option<NodeId> {
+        (self != HostId::CONTROLLER).then_some(NodeId(self.0))
+    }
 }
 
 impl fmt::Display for HostId {

@@ -8,7 +8,7 @@ mod entry;
 pub(crate) mod folders;
 mod keeper;
 mod names;
-mod node_data;
+pub(crate) mod node_data;
 mod processor;
 
 use std::time::Duration;

@@ -18,19 +18,23 @@ mod layout;
 mod looking;
 mod network;
 mod outside;
+mod payload;
 mod protocol;
+mod sights;
 #[cfg(target_arch = "x86_64")]
 mod supervisor;
 #[expect(unsafe_code, reason = "nix has no safe form of these calls")]
 mod sys;
 mod trace;
 
-pub use controller::{VirtualHost, VirtualOptions, virtual_cluster};
-pub use ending::{Ending, Gap, GapKind};
+pub use controller::{VirtualHost, VirtualOptions, set_load, virtual_cluster};
+pub use ending::{Ending, Gap, GapKind, HeldThread};
 pub use ids::{HostId, Member};
 pub use isolation::{WORLD_COMMAND, run_world};
 pub use layout::{RUN_FOLDER, RUN_ID};
 pub use looking::{Looking, Until};
 pub use outside::{INSIDE_COMMAND, base_environment, probe, run_inside};
 pub use outside::{Interrupter, RunningWorld, WorldOptions};
+pub use outside::{VISIT_COMMAND, run_visit};
+pub use sights::{ListedCall, Reply, SIGHTS_FILE, Sights, Standstill, StoppedProcess};
 pub use trace::Divergence;

@@ -21,6 +21,14 @@ pub struct Looking {
     pub files: Option<PathBuf>,
 }
 
+impl Looking {
+    /// Whether nothing is watched, so that there will be no [`Sights`](crate::Sights).
+    pub const fn is_idle(&self) -> bool {
+        let Looking { traffic, packets, calls, until, .. } = self;
+        traffic.is_none() && packets.is_none() && calls.is_none() && until.is_none()
+    }
+}
+
 /// Place in a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Until {

@@ -11,6 +11,7 @@ mod options;
 mod packet;
 mod ports;
 mod socket;
+mod tap;
 mod tcp;
 #[cfg(test)]
 mod tests;
@@ -30,6 +31,8 @@ pub(crate) use options::{Name, Options};
 use packet::Packet;
 use ports::Ports;
 pub(crate) use socket::{Protocol, Shutdown, Socket, SocketId, State};
+#[cfg(target_arch = "x86_64")]
+pub(crate) use tap::{Capture, Sends};
 pub(crate) use udp::Datagram;
 
 /// Maximum number of sockets in a world, including closed ones whose connection lingers.
@@ -49,6 +52,7 @@ pub(crate) struct Network {
     silent: BTreeSet<HostId>,
     agenda: Agenda,
     effects: Effects,
+    pub(crate) tap: tap::Tap,
 }
 
 /// Present time, and the results of a socket's step that concern others.
@@ -100,7 +104,13 @@ impl Network {
             silent: BTreeSet::new(),
             agenda: Agenda::default(),
             effects: Effects::default(),
+            tap: tap::Tap::default(),
         }
+    }
+
+    /// Lets another seed decide the latencies and fates of later packets.
+    pub(crate) fn reseed(&mut self, seed: Seed) {
+        self.links.reseed(seed.child("links"));
     }
 
     /// Sets the number of hosts beside the controller's.

@@ -5,6 +5,7 @@ mod inside_command;
 mod options;
 mod probe;
 mod running_world;
+mod visit;
 
 pub use environment::base_environment;
 pub use inside_command::{INSIDE_COMMAND, run_inside};
@@ -12,3 +13,4 @@ pub use options::WorldOptions;
 pub use probe::probe;
 pub(crate) use running_world::broken;
 pub use running_world::{Interrupter, RunningWorld};
+pub use visit::{VISIT_COMMAND, run_visit};

@@ -4,6 +4,7 @@
 //! the table of these calls and a file for each family. The other files keep the state on which
 //! the calls work.
 
+mod branches;
 pub(crate) mod call;
 mod calls;
 pub(crate) mod clock_page;
@@ -12,6 +13,7 @@ mod epoll;
 mod exec;
 mod files;
 mod first_process;
+mod holds;
 mod instructions;
 mod loops;
 mod machines;
@@ -27,6 +29,9 @@ mod timers;
 mod timing;
 mod turn;
 mod waiting;
+mod watch;
+
+pub(crate) use watch::Watch;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -65,6 +70,7 @@ pub(crate) struct Setup {
     pub(crate) trace: Option<File>,
     /// Trace of an earlier run to compare with.
     pub(crate) expected: Option<File>,
+    pub(crate) watch: Option<Box<Watch>>,
 }
 
 /// State of a world.
@@ -73,6 +79,8 @@ pub(crate) struct World {
     origin: Origin,
     seed: Seed,
     timing: timing::Timing,
+    branches: branches::Branches,
+    holds: holds::Holds,
     scheduler: scheduler::Scheduler,
     first: Pid,
     has_controller: bool,
@@ -89,6 +97,7 @@ pub(crate) struct World {
     machines: machines::Machines,
     processor: instructions::Processor,
     trace: Trace,
+    watch: Option<Box<Watch>>,
     /// Thing that the current call was refused.
     refusal: Option<String>,
     real_limit: Duration,
@@ -106,6 +115,8 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
         origin: Origin::default(),
         seed: setup.seed,
         timing: timing::Timing::draw(setup.seed.child("timing")),
+        branches: branches::Branches::new(setup.seed),
+        holds: holds::Holds::default(),
         scheduler: scheduler::Scheduler::new(setup.seed.child("scheduler")),
         first,
         has_controller: setup.is_controller,
@@ -122,6 +133,7 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
         machines: machines::Machines::default(),
         processor: instructions::Processor::default(),
         trace: Trace::new(setup.trace, setup.expected, calls::name_of),
+        watch: setup.watch,
         refusal: None,
         real_limit: setup.real_limit,
         ending: Ending::default(),
@@ -153,6 +165,7 @@ impl World {
     }
 
     fn finish(mut self) -> io::Result<Ending> {
+        self.end_watch()?;
         let ending = std::mem::take(&mut self.ending);
         while let Some((&process, _)) = self.processes.last_key_value() {
             self.kill_process(process);
@@ -163,7 +176,7 @@ impl World {
             digest: self.trace.digest,
             divergence: self.trace.divergence,
             virtual_ns: self.now,
-            timing: self.timing.to_string(),
+            timing: timing::Timing::draw(self.branches.first_seed.child("timing")).to_string(),
             ..ending
         })
     }

@@ -1,6 +1,7 @@
 //! All unsafe code of the crate: the kernel calls that `nix` lacks or marks as unsafe, and the
 //! bytes of the clock's code. Nothing here decides anything.
 
+pub(crate) mod capabilities;
 #[cfg(target_arch = "x86_64")]
 pub(crate) mod cpuid;
 #[cfg(target_arch = "x86_64")]
@@ -9,6 +10,7 @@ pub(crate) mod inheritance;
 #[cfg(target_arch = "x86_64")]
 pub(crate) mod own_signals;
 pub(crate) mod segments;
+pub(crate) mod terminal;
 #[cfg(target_arch = "x86_64")]
 pub(crate) mod tracing;
 

@@ -142,6 +142,11 @@ impl Trace {
         self.calls += 1;
     }
 
+    /// Whether every call so far is known to be the expected one.
+    pub(crate) const fn is_compared(&self) -> bool {
+        self.expected.is_some()
+    }
+
     pub(crate) fn finish(&mut self) -> io::Result<()> {
         self.compare(None);
         std::mem::replace(&mut self.output, Ok(None))?.map_or(Ok(()), |mut it| it.flush())

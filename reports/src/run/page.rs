@@ -1,13 +1,15 @@
 //! HTML page of one run: collects all data and fills the template.
 
 use askama::Template;
-use tribunal_history::{DetailKind, Nanos, NodeId, Record, TimeBase, Trial};
+use tribunal_history::{DetailKind, Exchanges, Nanos, NodeId, Record, TimeBase, Trial};
 
 use crate::faults::table::{self as fault_table, FaultRow};
 use crate::faults::view::fault_views;
 use crate::figures::statistics::Statistics;
 use crate::grades::Grades;
 use crate::grades::value_page::ValuePage;
+use crate::inevitable::Inevitability;
+use crate::inevitable::section::InevitableSection;
 use crate::logs::LogReport;
 use crate::logs::view::LogPage;
 use crate::policy::policy;
@@ -84,6 +86,7 @@ struct Page<'a> {
     findings: Vec<FindingView>,
     counterexamples: Vec<Counterexample>,
     follow: Option<ValuePage>,
+    inevitable: Option<InevitableSection>,
     messages: Option<SpaceTime>,
     strips: Strips,
     /// Encoded data of the interactive timeline.
@@ -116,6 +119,7 @@ impl Page<'_> {
             ("counterexample-1", "Counterexample", !self.counterexamples.is_empty()),
             ("grades", "Grades", !self.summary.grades.is_empty()),
             ("follow", "Follow a value", self.follow.is_some()),
+            ("inevitable", "Inevitable", self.inevitable.is_some()),
             ("messages", "Messages", self.messages.is_some()),
             ("checks", "Checks", true),
             ("when", "Timeline", true),
@@ -163,16 +167,27 @@ pub fn render_graded_html(
     log_lines: &[(Nanos, NodeId, String)],
     grades: Option<&Grades>,
 ) -> String {
-    render_run_html(trial, record, log_lines, grades, None)
+    render_run_html(trial, record, log_lines, grades, None, None)
 }
 
-/// As [`render_graded_html`], with the merged logs and their clues.
+/// Results of repeating a virtual run.
+#[doc(hidden)]
+#[derive(Default)]
+pub struct Repetitions {
+    /// Sends and syncs before the violation.
+    pub exchanges: Option<Exchanges>,
+    /// Continuations with other seeds.
+    pub inevitable: Option<Inevitability>,
+}
+
+/// As [`render_graded_html`], with the merged logs, their clues, and the run's repetitions.
 pub fn render_run_html(
     trial: &Trial,
     record: &Record,
     log_lines: &[(Nanos, NodeId, String)],
     grades: Option<&Grades>,
     log_report: Option<&LogReport>,
+    repetitions: Option<&Repetitions>,
 ) -> String {
     let faults = fault_views(trial, record);
     let summary = Summary::new(trial, record, &faults);
@@ -185,6 +200,7 @@ pub fn render_run_html(
     let interval = cause.and_then(|cause| cause.interval);
     let follow = grades.and_then(|grades| ValuePage::new(grades, &mut cuts));
     let script = [SCRIPT, if follow.is_some() { FOLLOW_SCRIPT } else { "" }].concat();
+    let exchanges = repetitions.and_then(|it| it.exchanges.as_ref());
     let page = Page {
         timeline: timeline.encode(&mut cuts),
         violation_view: interval.map(|it| timeline::view::interval(clock, it, it.1)),
@@ -192,6 +208,7 @@ pub fn render_run_html(
         style: STYLE,
         script,
         follow,
+        inevitable: repetitions.and_then(|it| it.inevitable.as_ref()).map(InevitableSection::new),
         is_run,
         title: if is_run { summary.title.clone() } else { clean(&trial.run_id, 80) },
         clock,
@@ -203,7 +220,7 @@ pub fn render_run_html(
         repeat: trial.commands.first().map(|(_, command)| clean(command, 2_000)),
         findings: findings(trial, &mut cuts),
         counterexamples: counterexamples((trial, record), &faults, &mut cuts),
-        messages: space_time::draw(trial, record),
+        messages: space_time::draw(trial, record, exchanges, log_lines),
         strips: strips::draw(&data, &summary, &mut cuts),
         faults: fault_table::rows(&faults, relevant, trial, &mut cuts),
         statistics: Statistics::new(&record.history),

@@ -3,12 +3,13 @@
 //! 1978, figure 1).
 
 mod drawing;
+mod remarks;
 
 use std::collections::BTreeMap;
 
 use tribunal_history::{
-    Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record, Removed, Trial,
-    Witness, WitnessOperation,
+    Exchanges, Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record,
+    Removed, Trial, Witness, WitnessOperation,
 };
 
 use crate::drawing::svg::Svg;
@@ -16,6 +17,7 @@ use crate::text::{clean, counted, seconds};
 use crate::timeline::node_lanes::{NODES_MAX, NodeLane, node_lanes};
 use crate::violation::lost_message::LostMessage;
 use drawing::Drawing;
+use remarks::{Remark, Remarks};
 
 /// Maximum number of messages that are drawn. Earlier ones are left out.
 pub(crate) const MESSAGES_MAX: usize = 240;
@@ -23,6 +25,10 @@ pub(crate) const MESSAGES_MAX: usize = 240;
 const CHANGES_MAX: usize = 60;
 /// Maximum length of a label, in characters.
 const LABEL_CHARS_MAX: usize = 44;
+/// Maximum lengths of a label in the drawing and in the table. The bytes of a virtual run need more
+/// room than the names of messages.
+const NAME_LENGTHS: [usize; 2] = [LABEL_CHARS_MAX, 60];
+const BYTES_LENGTHS: [usize; 2] = [110, 300];
 
 const LEFT: f64 = 92.0;
 const TOP: f64 = 44.0;
@@ -88,6 +94,8 @@ pub(crate) struct Scene<'a> {
     /// Positions of the recorded messages that the violation needs.
     pub(crate) needed: Vec<usize>,
     pub(crate) lost: Option<LostMessage>,
+    /// `None` unless the run is virtual.
+    pub(crate) remarks: Option<Remarks>,
 }
 
 /// The message diagram with its texts.
@@ -116,6 +124,8 @@ enum TimelinePoint {
     Sent(usize),
     Ended(usize),
     Change(usize),
+    Remark(usize),
+    SyncEnded(usize),
     Began(usize),
     Finished(usize),
     Violated,
@@ -129,8 +139,13 @@ pub(crate) struct Change {
 }
 
 /// Draws the messages of a run; `None` if none were recorded. O(n log n) in messages drawn.
-pub(crate) fn draw(trial: &Trial, record: &Record) -> Option<SpaceTime> {
-    let recorded = record.messages.as_ref().filter(|recorded| !recorded.messages.is_empty())?;
+pub(crate) fn draw(
+    trial: &Trial,
+    record: &Record,
+    exchanges: Option<&Exchanges>,
+    log_lines: &[(Nanos, NodeId, String)],
+) -> Option<SpaceTime> {
+    let recorded = record.messages.as_ref().or(exchanges.map(|it| &it.messages))?;
     let (from, until) = (shown(recorded).first()?.sent, recorded.until);
     let lanes = node_lanes(record, trial.plan.nodes.min(NODES_MAX), until);
     let (changes, omitted_changes) = changes(record, (from, until));
@@ -142,9 +157,20 @@ pub(crate) fn draw(trial: &Trial, record: &Record) -> Option<SpaceTime> {
     });
     let (clock, needed) = (AxisUnit::Seconds, needed.collect::<Vec<_>>());
     let lost = LostMessage::of(trial, record);
+    let remarks = exchanges.map(|it| Remarks::new(&it.syncs, log_lines, &(from..=until)));
     scene(
         recorded,
-        Scene { clock, lanes, changes, omitted_changes, operations, violation, needed, lost },
+        Scene {
+            clock,
+            lanes,
+            changes,
+            omitted_changes,
+            operations,
+            violation,
+            needed,
+            lost,
+            remarks,
+        },
     )
 }
 
@@ -164,11 +190,14 @@ pub(crate) fn shown(recorded: &Messages) -> &[Message] {
 
 /// Draws messages together with the other parts; `None` if there are no messages.
 pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> {
-    let Scene { clock, lanes, changes, omitted_changes, operations, violation, needed, lost } =
-        scene;
+    let Scene {
+        clock, lanes, changes, omitted_changes, operations, violation, needed, lost, ..
+    } = scene;
+    let lengths = if scene.remarks.is_some() { BYTES_LENGTHS } else { NAME_LENGTHS };
+    let Remarks { drawn: remarks, omissions } = scene.remarks.unwrap_or_default();
     let messages = shown(recorded);
     let (from, until) = (messages.first()?.sent, recorded.until);
-    let mut timeline = timeline(messages, &changes, &operations);
+    let mut timeline = timeline(messages, &changes, &remarks, &operations);
     if let Some((at, _)) = &violation {
         // The violation comes after all events up to its time.
         timeline.insert(
@@ -178,19 +207,30 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
     }
     let (heights, height) = heights(&timeline, messages);
     let texts = LEFT + lanes.len() as f64 * COLUMN_WIDTH + TEXT_MARGIN;
-    let width = texts + text_width(&changes, violation.as_ref().map(|(_, what)| what.as_str()));
+    let width = texts + text_width(&changes, violation.as_ref().map(|it| &*it.1), lengths[0]);
     let mut words = describe(recorded, clock, lost.as_ref());
     if omitted_changes > 0 {
         let changes = counted(omitted_changes as u64, "earlier change", "earlier changes");
         words.push(format!("Not shown: {changes} of nodes."));
     }
+    words.extend(omissions);
     let svg = Svg::new("space-time", (width, height + 18.0), "Messages", &words.join(" "));
-    let mut drawing =
-        Drawing { svg, clock, timeline: &timeline, heights: &heights, bottom: height, texts };
+    let mut drawing = Drawing {
+        svg,
+        clock,
+        timeline: &timeline,
+        heights: &heights,
+        bottom: height,
+        texts,
+        lengths,
+    };
     drawing.time();
     drawing.lines(&lanes, (from, until));
     for (number, change) in changes.iter().enumerate() {
         drawing.state_change(number, change);
+    }
+    for (number, remark) in remarks.iter().enumerate() {
+        drawing.remark(number, remark);
     }
     for (number, message) in messages.iter().enumerate() {
         let position = recorded.messages.len() - messages.len() + number;
@@ -203,7 +243,7 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
     if let Some((at, what)) = &violation {
         drawing.violation(width, &format!("✗ {}: {what}", clock.precise(*at)));
     }
-    let rows: Vec<_> = messages.iter().map(|message| row(message, clock)).collect();
+    let rows = rows(messages, &remarks, clock, lengths[1]);
     let nodes = lanes.iter().map(|lane| lane.node.to_string());
     let names: Vec<_> = std::iter::once("clients".to_owned()).chain(nodes).collect();
     Some(SpaceTime { svg: drawing.svg.finish(), names, words, rows })
@@ -270,6 +310,7 @@ fn shown_operations(
 fn timeline(
     messages: &[Message],
     changes: &[Change],
+    remarks: &[Remark],
     operations: &[(String, &WitnessOperation)],
 ) -> Vec<(Nanos, TimelinePoint)> {
     let from = messages.first().map_or(Nanos::ZERO, |first| first.sent);
@@ -285,15 +326,21 @@ fn timeline(
         timeline.extend(began.map(|at| (at, TimelinePoint::Began(number))));
         timeline.extend(operation.completed.map(|at| (at, TimelinePoint::Finished(number))));
     }
+    for (number, remark) in remarks.iter().enumerate() {
+        timeline.push((remark.time, TimelinePoint::Remark(number)));
+        timeline.extend(remark.until.map(|at| (at, TimelinePoint::SyncEnded(number))));
+    }
     timeline.sort();
     timeline
 }
 
 /// Width of the column of texts.
-fn text_width(changes: &[Change], violation: Option<&str>) -> f64 {
+fn text_width(changes: &[Change], violation: Option<&str>, label: usize) -> f64 {
     let changes = changes.iter().map(|it| it.words.chars().count() + 4);
     let violation = violation.map(|what| what.chars().count() + 20);
-    changes.chain(violation).fold(LABEL_CHARS_MAX + 24, usize::max) as f64 * BOLD_CHAR_WIDTH
+    // Labels are not bold, which leaves room for the names before a long one.
+    changes.chain(violation).fold(label.max(LABEL_CHARS_MAX + 24), usize::max) as f64
+        * BOLD_CHAR_WIDTH
 }
 
 /// Vertical position of each event, and the height of the drawing.
@@ -308,6 +355,7 @@ fn heights(
         y += if at.since(last) > GAP_DURATION_MIN { GAP_HEIGHT } else { 0.0 };
         y += match point {
             TimelinePoint::Ended(number) if messages[*number].fate.came() => PLAIN_HEIGHT,
+            TimelinePoint::SyncEnded(_) => PLAIN_HEIGHT,
             TimelinePoint::Violated => VIOLATION_HEIGHT,
             _ => LABELLED_HEIGHT,
         };
@@ -333,13 +381,24 @@ fn end(node: Option<NodeId>) -> String {
     node.map_or("clients".into(), |node| node.to_string())
 }
 
-fn row(message: &Message, clock: AxisUnit) -> MessageRow {
+/// Rows of the messages, with those of the remarks between them.
+fn rows(messages: &[Message], remarks: &[Remark], clock: AxisUnit, most: usize) -> Vec<MessageRow> {
+    let mut rows: Vec<_> = messages.iter().map(|it| (it.sent, row(it, clock, most))).collect();
+    for Remark { time, node, words, .. } in remarks {
+        let (sent, path, label) = (clock.precise(*time), node.to_string(), words.clone());
+        let row = MessageRow { sent, ended: String::new(), path, label, fate: "" };
+        rows.insert(rows.partition_point(|it| it.0 <= *time), (*time, row));
+    }
+    rows.into_iter().map(|it| it.1).collect()
+}
+
+fn row(message: &Message, clock: AxisUnit, most: usize) -> MessageRow {
     let term = message.term.map(|term| format!(", term {term}")).unwrap_or_default();
     MessageRow {
         sent: clock.precise(message.sent),
         ended: message.ended.map(|ended| clock.precise(ended)).unwrap_or_default(),
         path: format!("{} → {}", end(message.from), end(message.to)),
-        label: format!("{}{term}", clean(&message.label, 60)),
+        label: format!("{}{term}", clean(&message.label, most)),
         fate: message.fate.as_str(),
     }
 }

@@ -59,6 +59,7 @@ pub fn render_steps_html(steps: &Steps) -> String {
         operations: Vec::new(),
         needed: Vec::new(),
         lost: None,
+        remarks: None,
         // The run ends with the step that causes the violation.
         violation: Some((steps.messages.until, shortened(&clean(&steps.title, 400), TITLE_MAX))),
     };

@@ -2,6 +2,7 @@
 
 use clap::{Args, ValueEnum};
 
+use super::look_args::LookArgs;
 use crate::args::SiteArgs;
 use crate::project::ProjectArgs;
 
@@ -11,6 +12,7 @@ use crate::project::ProjectArgs;
     before_help = "\x1b[1mExamples:\x1b[0m
   tribunal replay latest                        reproduce a simulation, or show the first difference
   tribunal replay latest --cluster process      count how many of 20 runs with real processes fail
+  tribunal replay latest --until answer --gdb bt  show where a virtual node sends its wrong answer
   tribunal replay latest --cluster docker --times 50
   tribunal replay 2026-11-21T02-14-07Z-7 --cluster process --targets resolved",
     after_help = "A simulation is repeated and compared: history, faults, node events, and a digest of all events.
@@ -19,6 +21,7 @@ Exit codes: 0 equal; 2 different, and another version made the run; 65 the folde
 
 A virtual run is repeated once, or --times times, and compared: system calls, history and logs.
 Exit codes: 0 equal; 2 different, and a program has changed; 3 different for another reason.
+With --inevitable, 2 also means that the runs were too few to show a jump.
 
 With --cluster process or docker, and for live runs, the schedule is repeated several times with
 the same operations. Exit codes: 0 a run failed in the same way (or no run failed, if the original
@@ -46,6 +49,12 @@ pub(crate) struct ReplayArgs {
     /// Fault targets: `meant`, resolved again, or `resolved`, as in the run [default: meant]
     #[arg(long, value_enum, value_name = "meant|resolved", hide_possible_values = true)]
     pub targets: Option<TargetsOf>,
+    /// Find when a virtual run's failure became inevitable, in 200 runs or --times
+    #[arg(long, conflicts_with_all = ["cluster", "targets"])]
+    pub inevitable: bool,
+    /// Flags that look inside a virtual run.
+    #[command(flatten, next_help_heading = "Look inside a virtual run")]
+    pub look: LookArgs,
     /// Flags for the project file, which gives only the system's folder or program.
     #[command(flatten, next_help_heading = "Project file")]
     pub project: ProjectArgs,

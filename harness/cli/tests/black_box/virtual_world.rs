@@ -69,7 +69,7 @@ impl Subject {
 }
 
 /// All processes below this one, each before its children.
-fn descendants(process: u32) -> Vec<u32> {
+pub(crate) fn descendants(process: u32) -> Vec<u32> {
     let threads = fs::read_dir(format!("/proc/{process}/task")).unwrap().flatten();
     let lists: String =
         threads.flat_map(|it| fs::read_to_string(it.path().join("children"))).collect();

@@ -76,7 +76,8 @@ impl Secrets {
     }
 
     /// The bytes with secrets replaced, and an end that may be the beginning of a secret.
-    fn mask_bytes<'a>(&self, bytes: &'a [u8], has_ended: bool) -> (Vec<u8>, &'a [u8]) {
+    #[doc(hidden)]
+    pub fn mask_bytes<'a>(&self, bytes: &'a [u8], has_ended: bool) -> (Vec<u8>, &'a [u8]) {
         let mut may_begin = [false; 256];
         let firsts = self.0.iter().filter_map(|pattern| pattern.characters.first()).flatten();
         for byte in firsts.filter_map(|spelling| spelling.bytes().next()) {

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use tribunal_history::{Bundle, Digest, Status, Verdict, with_thousands};
+use tribunal_world::Looking;
 
 use super::reproduce::{refuse_interrupted, result_text};
 use super::{ReplaySettings, Replayed};
@@ -51,7 +52,13 @@ pub(super) fn reproduce(
     let place = context.store.join(format!("replay-{:016x}", environment::random_bits()?));
     let mut made = 0;
     let last = loop {
-        let second = file.run_again(&prepared, &stored.folder, place.clone(), &Default::default(), &counter)?;
+        let second = file.run_again(
+            &prepared,
+            &stored.folder,
+            place.clone(),
+            &Looking::default(),
+            &counter,
+        )?;
         made += 1;
         if made == times || !second.differences.is_empty() {
             break second;
@@ -60,10 +67,7 @@ pub(super) fn reproduce(
     };
     let (calls, trace) = (last.calls, last.trace);
     let (differences, mut changed) = (last.differences.clone(), last.changes.clone());
-    let this = bundle::program();
-    if this != bundle.program {
-        changed.push(format!("{} made the run, but this is {this}", bundle.program));
-    }
+    changed.extend(other_tribunal(&bundle));
     let trial = last.judge(prepared, &counter);
     let failures = failure_kinds(&trial).iter().map(ToString::to_string).collect();
     let (reproduced, verdict) = (differences.is_empty(), trial.verdict);
@@ -101,18 +105,28 @@ pub(super) fn read(stored: &StoredRun) -> Result<(WorldFile, Bundle), Failure> {
     Ok((WorldFile::parse(&text).map_err(unreadable)?, bundle))
 }
 
+/// Note that another build of Tribunal made the run.
+pub(super) fn other_tribunal(bundle: &Bundle) -> Option<String> {
+    let this = bundle::program();
+    (this != bundle.program).then(|| format!("{} made the run, but this is {this}", bundle.program))
+}
+
+/// Failure of a repetition that differs, perhaps because of a change.
+pub(super) fn not_reproduced(run: &str, change: Option<&String>) -> Failure {
+    let (status, why, help) = match change {
+        Some(change) => {
+            let help = "the recorded result stands; restore what has changed, or test the change \
+                        with `tribunal run --runs`";
+            (Status::Unknown, change.as_str(), help)
+        }
+        None => (Status::Harness, "the same programs ran differently", NOT_REPEATED_HELP),
+    };
+    Failure::new(status, format!("{run} was not reproduced: {why}"), help)
+}
+
 impl Comparison {
     fn failure(&self) -> Option<Failure> {
-        let (status, why, help) = match self.changed.first() {
-            _ if self.reproduced => return None,
-            Some(change) => {
-                let help = "the recorded result stands; restore what has changed, or test the \
-                            change with `tribunal run --runs`";
-                (Status::Unknown, change.as_str(), help)
-            }
-            None => (Status::Harness, "the same programs ran differently", NOT_REPEATED_HELP),
-        };
-        Some(Failure::new(status, format!("{} was not reproduced: {why}", self.run), help))
+        (!self.reproduced).then(|| not_reproduced(&self.run, self.changed.first()))
     }
 
     fn lines(&self) -> Vec<String> {

@@ -1,13 +1,16 @@
 //! Messages for the diagram of a report.
 
 use tribunal_engine::RunFolder;
-use tribunal_history::{Messages, Nanos, Record, Trial};
+use tribunal_history::{Exchanges, Messages, Nanos, Record, Trial};
 use tribunal_reports::LostMessageSearch;
 
 use crate::context::Context;
 
 /// Largest number of messages in a diagram.
 pub(crate) const MESSAGES_MAX: usize = 400;
+/// File with the sends and syncs of a virtual run. Archives leave it out, because they could not
+/// find their further secrets in shortened messages.
+pub(super) const EXCHANGES_FILE: &str = "exchanges.json";
 
 /// Time at which the diagram ends: that of the first violation, or of the last event.
 pub(crate) fn end_of_diagram(trial: &Trial, record: &Record) -> Nanos {
@@ -31,4 +34,11 @@ pub(super) fn routed_messages(
         context.say(format!("warning: {error}"));
     }
     Some(messages)
+}
+
+/// Stores what the second run of a virtual one has seen.
+pub(super) fn keep_exchanges(context: &Context, folder: &RunFolder, exchanges: &Exchanges) {
+    if let Err(error) = folder.replace_json(EXCHANGES_FILE, exchanges) {
+        context.say(format!("warning: {error}"));
+    }
 }

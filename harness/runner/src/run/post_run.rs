@@ -11,12 +11,13 @@ use tribunal_engine::{
     Evidence, Obligations, RunFolder, RunOutput, Stall, judge_run, timed_log_lines,
 };
 use tribunal_history::{FaultFamily, GateKind, Nanos, Phase, Record, RunState, Status, Trial};
-use tribunal_reports::logs::{Profile, render_run_html};
+use tribunal_reports::inevitable::Inevitability;
+use tribunal_reports::logs::{Profile, Repetitions, render_run_html};
 use tribunal_reports::{Grades, junit, summary_markdown};
 
 use super::grades::graded;
 use super::known::Comparer;
-use super::message_diagram::routed_messages;
+use super::message_diagram::{EXCHANGES_FILE, routed_messages};
 use super::told_roles::{told_record, with_roles};
 use super::{FinishedRun, logs};
 use crate::context::Context;
@@ -60,8 +61,10 @@ pub(super) fn conclude(
         prepared.context.say(format!("warning: memory is full: {}; {}", row.figure, row.remedy));
     }
     let mut evidence = Evidence::default();
-    evidence.stall = stall.filter(|_| run_output.has_nodes);
     evidence.disturbances = folder.disturbances();
+    // Only the file has the holds of a virtual run.
+    let stall = stall.or_else(|| evidence.disturbances.as_ref()?.stall());
+    evidence.stall = stall.filter(|_| run_output.has_nodes);
     let (mut trial, mut record) = judged(trial, prepared, run_output, evidence, interrupts);
     crate::run::causes::note_applied_twice(&mut trial, &record, prepared);
     record.messages = routed_messages(&prepared.context, folder, (&trial, &record));
@@ -284,7 +287,11 @@ fn page(
     let record = with_roles(folder, record);
     let (report, profile) = logs::for_page(folder, trial, &record).unzip();
     let lines = timed_log_lines(folder, trial.plan.nodes, around);
-    (render_run_html(trial, &record, &lines, grades, report.as_ref()), profile)
+    let repetitions = Repetitions {
+        exchanges: folder.read_json(EXCHANGES_FILE).ok(),
+        inevitable: folder.read_json(Inevitability::FILE).ok(),
+    };
+    (render_run_html(trial, &record, &lines, grades, report.as_ref(), Some(&repetitions)), profile)
 }
 
 #[cfg(test)]

@@ -60,8 +60,10 @@ fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
         clusters::VIRTUAL => {
             let has_messages = prepared.system.programs().is_some_and(|it| it.messages().is_some());
             let live = if has_messages { clusters::PROCESS } else { clusters::NAMESPACE };
+            let look = if has_messages { "--calls n1" } else { "--until answer --debug" };
             vec![
                 command("repeat it, byte for byte", "replay", &system),
+                command("look inside it", "replay", &format!(" {look}{system}")),
                 command("shrink it, if it failed", "shrink", &system),
                 command(often, "replay", &format!(" --cluster {live} --times 20{system}")),
             ]

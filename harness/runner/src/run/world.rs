@@ -5,21 +5,29 @@
 //! of a run tells whether a `second_run` was the same.
 
 mod controller;
+mod exact;
 mod fingerprint;
 mod gaps;
+mod holds;
 mod inputs;
 mod outside;
 mod second_run;
+mod sights;
+mod stopped_run;
 mod surroundings;
 
 pub use controller::{CONTROLLER_COMMAND, run_controller};
-pub(crate) use second_run::WorldFile;
+pub(super) use exact::begin_as_stored;
+pub(crate) use second_run::{SecondRun, WorldFile};
+pub(crate) use stopped_run::Look;
 
 use tribunal_cluster::Ledger;
 use tribunal_engine::RunFolder;
-use tribunal_history::{Check, GateKind, RunState, Status, Trial, with_thousands};
+use tribunal_history::{Check, GateKind, Nanos, RunState, Status, Trial, with_thousands};
+use tribunal_world::Looking;
 
 use super::attempt::{bundled, judge_live};
+use super::message_diagram::{end_of_diagram, keep_exchanges};
 use super::{FinishedRun, Patience, post_run};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -65,7 +73,7 @@ pub(super) fn perform(
         || position.is_none() && trial.violations().next().is_some();
     let file = ended.fingerprint.map(|fingerprint| WorldFile::new(inputs, fingerprint));
     let mut unverified = None;
-    if has_violation || prepared.verify {
+    if has_violation && !prepared.is_try || prepared.verify {
         let row = match &file {
             _ if counter.is_interrupted() => GateKind::RepeatsExactly.row("it was interrupted"),
             None => GateKind::RepeatsExactly.row("its world did not reach its end"),
@@ -73,7 +81,9 @@ pub(super) fn perform(
                 if position.is_none() {
                     prepared.context.say("running it a second time, to see whether it repeats");
                 }
-                repetition_row(file, &original, folder, &counter)
+                let traffic = has_violation.then(|| Nanos::ZERO..=end_of_diagram(&trial, &record));
+                let looking = Looking { traffic, ..Looking::default() };
+                repetition_row(file, &original, folder, &looking, &counter)
             }
         };
         if prepared.verify && trial.state == RunState::Finished {
@@ -92,6 +102,11 @@ pub(super) fn perform(
     Ok(bundled(done, folder, &prepared, None))
 }
 
+/// Whether a run has kept its system calls.
+pub(crate) fn has_trace(folder: &RunFolder) -> bool {
+    folder.path().join(TRACE_FILE).is_file()
+}
+
 /// Says whether one of many runs repeats. Hunts and shrinking fail so often that they only warn.
 pub(super) fn announce_repetition(context: &Context, trial: &Trial, is_batch: bool) {
     let Some(Check { passed, figure, .. }) = trial.health_row(GateKind::RepeatsExactly) else {
@@ -105,17 +120,22 @@ pub(super) fn announce_repetition(context: &Context, trial: &Trial, is_batch: bo
     }
 }
 
-/// Runs the test again, and says whether the two runs were the same.
+/// Runs the test again, and says whether the two runs were the same. If so, what it has seen
+/// is true of the first.
 fn repetition_row(
     file: &WorldFile,
     prepared: &PreparedTest,
     folder: &RunFolder,
+    looking: &Looking,
     counter: &InterruptCounter,
 ) -> Check {
     let kind = GateKind::RepeatsExactly;
-    match file.run_again(prepared, folder, folder.path().join(SECOND_FOLDER), &Default::default(), counter) {
+    match file.run_again(prepared, folder, folder.path().join(SECOND_FOLDER), looking, counter) {
         Err(failure) => kind.row(failure.message),
         Ok(second) if second.differences.is_empty() => {
+            if looking.traffic.is_some() {
+                keep_exchanges(&prepared.context, folder, &second.exchanges);
+            }
             let calls = with_thousands(second.calls);
             let figure =
                 format!("a second run had the same {calls} system calls, history and logs");

@@ -28,11 +28,12 @@ fn isolate_and_supervise(options: &WorldOptions, channel: &OwnedFd) -> io::Resul
     let trace = open(options.trace.as_deref(), |path| File::create(path))?;
     let expected = open(options.expected.as_deref(), |path| File::open(path))?;
     let program = find_program(options)?;
+    let supervise = prepare(options, program.clone(), [trace, expected], channel)?;
     if let Err(refusal) = isolate(options, &program) {
         return Ok(Report::Refused(refusal.explain()));
     }
     send(channel, &Report::Ready, &[])?;
-    let ending = supervise(options, program, [trace, expected])?;
+    let ending = supervise()?;
     if options.keeps_data && options.run_folder.is_some() {
         node_data::copy_out(options.nodes);
     }
@@ -79,28 +80,39 @@ fn isolate(options: &WorldOptions, program: &Path) -> Result<(), Refusal> {
     names::install(&files).map_err(Step::Other("mount a private /etc/hosts").failed())
 }
 
+/// Returns the function that supervises the isolated world.
 #[cfg(target_arch = "x86_64")]
-fn supervise(
+fn prepare(
     options: &WorldOptions,
     program: PathBuf,
     [trace, expected]: [Option<File>; 2],
-) -> io::Result<Ending> {
-    crate::supervisor::supervise(crate::supervisor::Setup {
-        seed: options.seed,
-        program,
-        args: options.args.clone(),
-        env: options.env.clone(),
-        is_controller: options.program.is_none(),
-        time_limit: options.time_limit.as_nanos().try_into().unwrap_or(i64::MAX),
-        real_limit: options.real_limit,
-        clock_file: crate::layout::CLOCK_FILE.into(),
-        own_folders: folders::own().into_iter().map(|(folder, _)| folder).collect(),
-        trace,
-        expected,
+    channel: &OwnedFd,
+) -> io::Result<impl FnOnce() -> io::Result<Ending>> {
+    let watch = crate::supervisor::Watch::open(options, channel)?;
+    Ok(move || {
+        crate::supervisor::supervise(crate::supervisor::Setup {
+            seed: options.seed,
+            program,
+            args: options.args.clone(),
+            env: options.env.clone(),
+            is_controller: options.program.is_none(),
+            time_limit: options.time_limit.as_nanos().try_into().unwrap_or(i64::MAX),
+            real_limit: options.real_limit,
+            clock_file: crate::layout::CLOCK_FILE.into(),
+            own_folders: folders::own().into_iter().map(|(folder, _)| folder).collect(),
+            trace,
+            expected,
+            watch,
+        })
     })
 }
 
 #[cfg(not(target_arch = "x86_64"))]
-fn supervise(_: &WorldOptions, _: PathBuf, _: [Option<File>; 2]) -> io::Result<Ending> {
+fn prepare(
+    _: &WorldOptions,
+    _: PathBuf,
+    _: [Option<File>; 2],
+    _: &OwnedFd,
+) -> io::Result<fn() -> io::Result<Ending>> {
     Err(io::ErrorKind::Unsupported.into())
 }

@@ -19,6 +19,9 @@ use super::{END_MARGIN, Interrupt, Report, entry, processor};
 use crate::WorldOptions;
 use crate::sys::inheritance;
 
+/// Real time after its limit for which a stopped world waits for the user of a debugger.
+const STANDSTILL_MAX: Duration = Duration::from_secs(24 * 3_600);
+
 /// Runs the world that [`RunningWorld`](crate::RunningWorld) asks for. The process must have no
 /// other threads, and no files of its own.
 ///
@@ -44,7 +47,8 @@ fn keep(channel: &OwnedFd) -> Result<String, Refusal> {
     // The kernel would drop an interrupt that comes before the supervisor waits for one.
     SigSet::from(Signal::SIGINT).thread_set_mask().map_err(|errno| broken(errno.into()))?;
     let supervisor = fork(&mut || entry::run(&options, channel)).map_err(&broken)?;
-    let limit = options.real_limit.saturating_add(END_MARGIN);
+    let margin = if options.looking.until.is_some() { STANDSTILL_MAX } else { END_MARGIN };
+    let limit = options.real_limit.saturating_add(margin);
     match watch(channel, supervisor, limit) {
         Ok(status) => Ok(format!("its supervisor ended with {}", end_of(status).words)),
         Err(error) => {

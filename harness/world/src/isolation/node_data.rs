@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, symlink};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::unistd::{Whence, lseek};
@@ -17,15 +17,19 @@ const NOTE_FILE: &str = "data-incomplete.txt";
 
 /// Copies the data of nodes that have ended. No verdict depends on it, so a failure leaves a note.
 pub(super) fn copy_out(nodes: u16) {
+    let target = |node| data_folder(RUN_FOLDER.as_ref(), node);
+    for (node, error) in copy_each(nodes, &target) {
+        let note = format!("The data could not be copied: {error}.\n");
+        let _ = fs::write(target(node).with_file_name(NOTE_FILE), note);
+    }
+}
+
+/// Copies the data of each node to its target, and returns the errors.
+pub(crate) fn copy_each(nodes: u16, target: &dyn Fn(NodeId) -> PathBuf) -> Vec<(NodeId, String)> {
     // Hard links could multiply the size.
     let mut room = DATA_BYTES_MAX;
-    for node in NodeId::all(nodes) {
-        let target = data_folder(RUN_FOLDER.as_ref(), node);
-        if let Err(error) = copy_tree(&data_of(node), &target, &mut room) {
-            let note = format!("The data could not be copied: {error}.\n");
-            let _ = fs::write(target.with_file_name(NOTE_FILE), note);
-        }
-    }
+    let mut copy = |node| copy_tree(&data_of(node), &target(node), &mut room);
+    NodeId::all(nodes).filter_map(|node| Some((node, copy(node).err()?.to_string()))).collect()
 }
 
 /// Copies folders, links and regular files. The longest possible path bounds the depth.

@@ -9,6 +9,7 @@ impl Network {
     /// as on Linux. Their exchange ends when a send buffer is empty or a window is full.
     pub(super) fn flush(&mut self) {
         while let Some(packet) = self.effects.packets.pop_front() {
+            self.tap_departure(&packet);
             if self.host_at(packet.host, packet.to.ip()) == Some(packet.host) {
                 self.deliver(packet.host, packet);
             } else if !self.is_silent(packet.host, packet.to.ip()) {
@@ -30,6 +31,7 @@ impl Network {
             && self.passes_faults(host, &packet)
             && !self.is_silent(host, packet.from.ip())
         {
+            self.tap_arrival(&packet, host);
             self.deliver(host, packet);
         }
     }

@@ -1,6 +1,7 @@
 //! Tests of the model between hosts. The program's tests compare loopback with the kernel.
 
 mod faults;
+mod tap;
 mod timing;
 
 use std::net::SocketAddr;

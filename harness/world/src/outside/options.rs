@@ -40,6 +40,8 @@ pub struct WorldOptions {
     pub expected: Option<PathBuf>,
     /// Things to watch.
     pub looking: Looking,
+    /// Values that are masked in what is watched.
+    pub secrets: Vec<String>,
 }
 
 impl WorldOptions {
@@ -59,6 +61,7 @@ impl WorldOptions {
             trace: None,
             expected: None,
             looking: Looking::default(),
+            secrets: Vec::new(),
         }
     }
 }

@@ -74,11 +74,11 @@ impl RunningWorld {
         let refused = |action, error| environment(Step::Other(action).failed()(error).explain());
         let world = RunningWorld::spawn(tribunal, options.real_limit, stdio);
         let world = world.map_err(|error| refused("start a virtual world", error))?;
-        world.next_report(STEP_TIMEOUT)?;
+        next_report(&world.channel, STEP_TIMEOUT)?;
         write_id_maps(world.keeper.id())
             .map_err(|it| refused("map ids in a user namespace", it))?;
         isolating::send(&world.channel, options, &[]).map_err(broken)?;
-        world.next_report(STEP_TIMEOUT)?;
+        next_report(&world.channel, STEP_TIMEOUT)?;
         Ok(world)
     }
 
@@ -105,25 +105,31 @@ impl RunningWorld {
     /// If the supervisor failed or was killed.
     pub fn wait(mut self) -> Result<Ending, ClusterError> {
         self.stdin = None;
-        let ending = self.next_report(self.real_limit.saturating_add(END_MARGIN + STEP_TIMEOUT))?;
-        ending.ok_or_else(|| broken("its supervisor gave no result"))
+        self.waiter()()
     }
 
-    /// `None` for a step of the set-up.
-    fn next_report(&self, limit: Duration) -> Result<Option<Ending>, ClusterError> {
-        self.channel.set_read_timeout(Some(limit)).map_err(broken)?;
-        let (report, _) =
-            isolating::receive(&self.channel).map_err(|error| match error.kind() {
-                ErrorKind::UnexpectedEof => broken("its supervisor has ended without a result"),
-                ErrorKind::WouldBlock => broken("its supervisor does not answer"),
-                _ => broken(error),
-            })?;
-        match report {
-            Report::Ready => Ok(None),
-            Report::Ended(ending) => Ok(Some(*ending)),
-            Report::Refused(explanation) => Err(environment(explanation)),
-            Report::Failed(reason) => Err(broken(reason)),
-        }
+    /// Function that waits until the world has ended or stopped. A stopped world stands until it
+    /// is killed.
+    pub fn waiter(&self) -> impl FnOnce() -> Result<Ending, ClusterError> + use<> {
+        let limit = self.real_limit.saturating_add(END_MARGIN + STEP_TIMEOUT);
+        let channel = Arc::clone(&self.channel);
+        move || next_report(&channel, limit)?.ok_or_else(|| broken("its supervisor gave no result"))
+    }
+}
+
+/// `None` for a step of the set-up.
+fn next_report(channel: &UnixStream, limit: Duration) -> Result<Option<Ending>, ClusterError> {
+    channel.set_read_timeout(Some(limit)).map_err(broken)?;
+    let (report, _) = isolating::receive(channel).map_err(|error| match error.kind() {
+        ErrorKind::UnexpectedEof => broken("its supervisor has ended without a result"),
+        ErrorKind::WouldBlock => broken("its supervisor does not answer"),
+        _ => broken(error),
+    })?;
+    match report {
+        Report::Ready => Ok(None),
+        Report::Ended(ending) => Ok(Some(*ending)),
+        Report::Refused(explanation) => Err(environment(explanation)),
+        Report::Failed(reason) => Err(broken(reason)),
     }
 }
 

@@ -44,8 +44,9 @@ impl World {
         for look in 0_u64.. {
             match next_stop(id, 0) {
                 Some(Stop::Interrupt) if used.is_zero() || !self.takes_processor(id, used) => {
-                    tracing::resume(id, 0);
+                    self.resume_watched(id, 0);
                 }
+                Some(Stop::CallEdge) if self.passes_edge(id) => {}
                 Some(stop) => return stop,
                 None if !self.may_go_on() => break,
                 // The controller may wait for the outside, and does not spin.

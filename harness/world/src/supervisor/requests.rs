@@ -5,10 +5,11 @@ use std::io;
 use nix::sys::statvfs::statvfs;
 use serde::Serialize;
 use tribunal_cluster::NodeOutage;
-use tribunal_history::NodeId;
+use tribunal_history::{Branch, NodeId, WorldTiming};
 
 use super::World;
 use super::call::Call;
+use super::holds::Holds;
 use crate::ids::Origin;
 use crate::layout::OWN_FOLDERS;
 use crate::protocol::Request;
@@ -27,9 +28,12 @@ impl World {
         match request {
             Request::Open { nodes, machines, elapsed } => {
                 self.origin = Origin::before(self.now, elapsed);
+                self.begin_watch();
                 self.network.set_hosts(nodes);
                 return encode(machines.map_or(Ok(()), |it| self.open_machines(nodes, &it)));
             }
+            Request::SetTiming(timing) => self.set_timing(timing),
+            Request::SetLoad(is_running) => self.set_load(is_running),
             Request::NextChild(member) => self.set_next_child(call.thread, member),
             Request::SetOutage { node, program, to } => {
                 return encode(Ok(self.set_outage(node, program, to)));
@@ -48,6 +52,13 @@ impl World {
             }
         }
         encode(Ok(()))
+    }
+
+    fn set_timing(&mut self, timing: WorldTiming) {
+        for Branch { at, seed } in timing.branches {
+            self.branches.add(self.origin.world_time(at), seed);
+        }
+        self.holds = Holds::new(timing.holds);
     }
 
     /// Returns the number of processes. No thread runs between the first and the last.

@@ -19,6 +19,7 @@ const NAMED_THREADS_MAX: usize = 8;
 pub(super) enum Sleeper {
     Timer(TimerId),
     Thread(Pid),
+    Hold(Pid),
 }
 
 pub(super) struct Scheduler {
@@ -58,6 +59,7 @@ impl World {
             if let Some(signal) = own_signals::take_interrupt() {
                 self.send_signal(self.first, signal);
             }
+            self.watch_time();
             self.catch_up();
             // Only a turn changes real files, and most rounds just move a packet.
             if std::mem::take(&mut had_turn) {
@@ -93,11 +95,13 @@ impl World {
 
     /// Lets everything happen that is due.
     pub(super) fn catch_up(&mut self) {
+        self.follow_branches();
         while let Some(&(_, sleeper)) = self.scheduler.agenda.first().filter(|it| it.0 <= self.now)
         {
             self.scheduler.agenda.pop_first();
             match sleeper {
                 Sleeper::Timer(timer) => self.expire(timer),
+                Sleeper::Hold(thread) => self.end_hold(thread),
                 Sleeper::Thread(thread) => {
                     self.thread(thread).alarm = None;
                     self.wake(thread);
@@ -126,6 +130,7 @@ impl World {
         self.threads.get(&id).is_some_and(|thread| {
             let process = &self.processes[&thread.process];
             !(thread.is_held || thread.absence.is_some() || process.is_paused || process.is_stopped)
+                && !self.holds.keeps(id)
         })
     }
 

@@ -11,7 +11,6 @@ use super::memory::Memory;
 use super::stops::Stop;
 use super::timing::READING_COST;
 use crate::ids::{MICROSECOND, MILLISECOND, Time};
-use crate::sys::tracing;
 use crate::trace::{Entry, mix};
 
 /// Result with which the kernel asks itself to restart an interrupted call.
@@ -58,7 +57,7 @@ impl World {
         let thread = self.thread(id);
         let (host, cost) = (thread.host, if thread.is_controller { 0 } else { READING_COST });
         self.show_clocks(host, cost);
-        tracing::resume(id, signal);
+        self.resume_watched(id, signal);
         let stop = self.await_running(id);
         self.note_touch();
         let spent = self.count_readings(host, cost);
@@ -120,7 +119,11 @@ impl World {
     /// Runs the handler of a call, and carries out its decision.
     fn answer(&mut self, call: &Call) -> ControlFlow<()> {
         let id = call.thread;
+        self.watch_call(call);
         self.catch_up();
+        if self.hold_before(call) {
+            return Break(());
+        }
         let mut handled = self.handle(call);
         if handled == Ok(Outcome::Replaced) || !self.threads.contains_key(&id) {
             return Break(());
@@ -131,7 +134,7 @@ impl World {
         if handled == Ok(Outcome::Pass) && self.thread(id).has_executed {
             handled = self.execute(call, call.number, &call.args).map(Outcome::Return);
         }
-        let result = match handled {
+        let result = match self.hold_after(call, handled) {
             Ok(Outcome::Wait) => {
                 self.begin_wait(call);
                 return Break(());
@@ -175,5 +178,6 @@ impl World {
             let (host, thread, number) = (call.host, call.thread.as_raw(), call.number as u16);
             self.trace.add(Entry { time, host, thread, number, result, place, data });
         }
+        self.watch_result(call, result);
     }
 }

@@ -54,6 +54,13 @@ pub(crate) fn resume(thread: Pid, signal: i32) {
     unsafe { syscall(libc::SYS_ptrace, libc::PTRACE_CONT as c_long, thread, NONE, signal) };
 }
 
+/// As [`resume`], but the thread also stops at the next beginning or end of any call.
+pub(crate) fn resume_to_edge(thread: Pid, signal: i32) {
+    let (thread, signal) = (c_long::from(thread.as_raw()), c_long::from(signal));
+    // SAFETY: this request takes no pointers.
+    unsafe { syscall(libc::SYS_ptrace, libc::PTRACE_SYSCALL as c_long, thread, NONE, signal) };
+}
+
 /// Replaces the blocked signals of a stopped thread, and returns the old ones.
 pub(crate) fn swap_signal_mask(thread: Pid, mask: u64) -> u64 {
     const GET: c_long = 0x420a;

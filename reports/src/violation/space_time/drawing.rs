@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use tribunal_history::{Message, MessageFate, Nanos, WitnessOperation};
 
 use super::{
-    AxisUnit, Change, LABEL_CHARS_MAX, LABELLED_HEIGHT, STOPPED_HEIGHT, TOP, TimelinePoint, column,
-    is_stopped_at_unknown_time, row,
+    AxisUnit, BYTES_LENGTHS, Change, LABEL_CHARS_MAX, LABELLED_HEIGHT, Remark, STOPPED_HEIGHT, TOP,
+    TimelinePoint, column, is_stopped_at_unknown_time, row,
 };
 use crate::drawing::svg::{Anchor, Svg, line_to, move_to};
 use crate::text::{clean, shortened};
@@ -23,6 +23,18 @@ pub(super) struct Drawing<'a> {
     pub bottom: f64,
     /// Left edge of the column of texts.
     pub texts: f64,
+    /// Maximum lengths of a label in the drawing and in its tooltip.
+    pub lengths: [usize; 2],
+}
+
+/// Shortens a message or a log line, whose substance usually comes last.
+fn without_middle(text: &str, most: usize) -> String {
+    let count = text.chars().count();
+    if count <= most {
+        return text.to_owned();
+    }
+    let (first, last) = (text.chars().take(most / 4), text.chars().skip(count - most * 3 / 4));
+    first.chain(['…']).chain(last).collect()
 }
 
 impl Drawing<'_> {
@@ -95,6 +107,17 @@ impl Drawing<'_> {
         self.label((x, y), "finding-label", &words);
     }
 
+    /// Draws a sync as a bar beside its node's line, and a log line as a dot on it.
+    pub(super) fn remark(&mut self, number: usize, remark: &Remark) {
+        let (x, y) = (column(Some(remark.node)), self.y(TimelinePoint::Remark(number)));
+        match self.heights.get(&TimelinePoint::SyncEnded(number)) {
+            Some(end) => self.svg.rect((x + 4.0, y), (4.0, end - y), "sync", &remark.words),
+            None => self.svg.circle((x, y), 2.5, "dot"),
+        }
+        let words = format!("{} {}", remark.node, without_middle(&remark.words, self.lengths[0]));
+        self.label((x, y), "message-label remark", &words);
+    }
+
     pub(super) fn message(
         &mut self,
         number: usize,
@@ -129,7 +152,7 @@ impl Drawing<'_> {
                 "message stopped"
             }
         };
-        let entry = row(message, self.clock);
+        let entry = row(message, self.clock, self.lengths[1]);
         let title = format!("{}, {}: {}, {}", entry.path, entry.sent, entry.label, entry.fate);
         self.svg.path(&commands, class, &title);
         let towards = if right >= from.0 { 1.0 } else { -1.0 };
@@ -142,7 +165,8 @@ impl Drawing<'_> {
             }
         }
         let term = message.term.map(|term| format!(" t{term}")).unwrap_or_default();
-        let label = shortened(&clean(&message.label, 60), LABEL_CHARS_MAX);
+        let cut = if self.lengths == BYTES_LENGTHS { without_middle } else { shortened };
+        let label = cut(&clean(&message.label, self.lengths[1]), self.lengths[0]);
         let class = match (is_needed, is_lost) {
             (true, _) => "message-label needed",
             (_, true) => "message-label lost",

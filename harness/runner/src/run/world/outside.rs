@@ -2,6 +2,7 @@
 
 use std::io::{self, BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
 use std::sync::atomic::Ordering;
@@ -19,7 +20,7 @@ use super::controller::{
 };
 use super::fingerprint::Fingerprint;
 use super::inputs::Inputs;
-use super::{TRACE_FILE, gaps};
+use super::{TRACE_FILE, gaps, holds, sights};
 use crate::observer::interrupts::InterruptCounter;
 use crate::observer::{Activity, BatchPosition};
 use crate::plan::PreparedTest;
@@ -68,11 +69,7 @@ impl Launch<'_> {
     /// If the machine allows no world, or the cluster cannot be set up.
     pub(super) fn perform(&self, counter: &InterruptCounter) -> Result<Ended, ClusterError> {
         let (prepared, began) = (self.prepared, Instant::now());
-        prepared.machines().iter().flatten().try_for_each(|machines| prepared.probe(machines))?;
-        // `require_program` has refused a run without the program.
-        let program = prepared.context.program.clone().unwrap_or_default();
-        let pipes = [Stdio::piped(), Stdio::piped(), Stdio::piped()];
-        let mut world = RunningWorld::start(&program, &self.options(), pipes)?;
+        let (mut world, program) = self.start()?;
         let (report, errors) = self.follow(&mut world, counter);
         let ending = world.wait();
         let results = report.transpose()?;
@@ -91,9 +88,40 @@ impl Launch<'_> {
         };
         gaps::note(&ending.gaps, self.folder, &mut output);
         output.facts.extend(facts(&ending));
+        holds::note(&prepared.test().timing, &ending.holds, self.folder, &mut output);
         output.timings.push(("real time of the world".into(), began.elapsed().into()));
         let fingerprint = is_complete.then(|| Fingerprint::of(&ending, self.folder, &program));
         Ok(Ended { output, fingerprint, divergence: ending.divergence.map(|it| it.to_string()) })
+    }
+
+    /// Runs the world until it stops or ends, calls `then`, and kills it.
+    ///
+    /// # Errors
+    /// If the machine allows no world, or the supervisor fails.
+    pub(super) fn perform_to_stop<T>(
+        &self,
+        counter: &InterruptCounter,
+        then: impl FnOnce(Ending) -> T,
+    ) -> Result<T, ClusterError> {
+        let (mut world, _) = self.start()?;
+        let (wait, interrupter) = (world.waiter(), world.interrupter());
+        std::thread::scope(|scope| {
+            scope.spawn(|| drop(self.follow(&mut world, counter)));
+            let result = catch_unwind(AssertUnwindSafe(|| wait().map(then)));
+            // The scope ends only with the world.
+            interrupter.kill();
+            result.unwrap_or_else(|panic| resume_unwind(panic))
+        })
+    }
+
+    /// Also returns the path of `tribunal`.
+    fn start(&self) -> Result<(RunningWorld, PathBuf), ClusterError> {
+        let prepared = self.prepared;
+        prepared.machines().iter().flatten().try_for_each(|machines| prepared.probe(machines))?;
+        // `require_program` has refused a run without the program.
+        let program = prepared.context.program.clone().unwrap_or_default();
+        let pipes = [Stdio::piped(), Stdio::piped(), Stdio::piped()];
+        Ok((RunningWorld::start(&program, &self.options(), pipes)?, program))
     }
 
     fn system(&self) -> Option<String> {
@@ -119,6 +147,10 @@ impl Launch<'_> {
             Purpose::RepetitionOf(first, looking) => {
                 options.looking = looking.clone();
                 options.expected = Some(first.path().join(TRACE_FILE)).filter(|it| it.is_file());
+                // A stop needs a trace to compare with.
+                let own = self.folder.path().join(TRACE_FILE);
+                options.trace = options.expected.is_none().then_some(own);
+                options.secrets = sights::secrets(self.prepared);
                 options.keeps_data = false;
             }
         }

@@ -1,16 +1,18 @@
 //! Runs a test in a world again, and compares it with the first run.
 
-use std::path::PathBuf;
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{RunFolder, RunOutput};
-use tribunal_history::{Digest, Exchanges, Status, Trial, with_thousands};
+use tribunal_history::{Branch, Digest, Exchanges, Status, Trial, with_thousands};
 use tribunal_systems::Foreign;
-use tribunal_world::Looking;
+use tribunal_world::{Looking, Sights};
 
 use super::fingerprint::Fingerprint;
 use super::inputs::Inputs;
 use super::outside::{Ended, Launch, Purpose};
+use super::{Look, sights};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::interrupts::InterruptCounter;
@@ -24,8 +26,8 @@ use crate::settings::Settings;
 #[derive(Serialize, Deserialize)]
 pub(crate) struct WorldFile {
     tribunal_world: u32,
-    inputs: Inputs,
-    fingerprint: Fingerprint,
+    pub(super) inputs: Inputs,
+    pub(super) fingerprint: Fingerprint,
 }
 
 /// Repetition of a run, and how it differs from the first.
@@ -38,6 +40,7 @@ pub(crate) struct SecondRun {
     pub(crate) changes: Vec<String>,
     /// Messages and syncs of [`Looking::traffic`].
     pub(crate) exchanges: Exchanges,
+    sights: Sights,
     begun: Trial,
     patience: Patience,
     output: RunOutput,
@@ -45,9 +48,36 @@ pub(crate) struct SecondRun {
 }
 
 /// Folder that is removed when it is dropped, unless it is kept.
-struct Scratch {
-    folder: RunFolder,
+pub(super) struct Scratch {
+    pub(super) folder: RunFolder,
     is_kept: bool,
+}
+
+impl Scratch {
+    /// Creates the folder for a repetition of `first`, with the files that a run begins with.
+    pub(super) fn begin(
+        prepared: &PreparedTest,
+        first: &RunFolder,
+        place: &Path,
+        counter: &InterruptCounter,
+    ) -> Result<(Scratch, Trial), Failure> {
+        let made = std::fs::create_dir(place).and_then(|()| place.canonicalize());
+        let folder = RunFolder::at(made.map_err(|it| repetition_failure(&it, counter))?);
+        let scratch = Scratch { folder, is_kept: false };
+        let begun = trial::begun(first.id(), "", prepared);
+        write_inputs(&scratch.folder, &begun, prepared.test())?;
+        if prepared.compresses {
+            scratch.folder.compress_history().map_err(|it| repetition_failure(&it, counter))?;
+        }
+        Ok((scratch, begun))
+    }
+}
+
+pub(super) fn repetition_failure(error: &dyn Display, counter: &InterruptCounter) -> Failure {
+    match counter.is_interrupted() {
+        true => Failure::new(Status::Interrupted, "the repetition was interrupted", ""),
+        false => environment_failure("the repetition failed", error),
+    }
 }
 
 impl Drop for Scratch {
@@ -63,6 +93,11 @@ impl WorldFile {
 
     pub(super) const fn new(inputs: Inputs, fingerprint: Fingerprint) -> WorldFile {
         WorldFile { tribunal_world: WorldFile::VERSION, inputs, fingerprint }
+    }
+
+    /// Number and digest of the run's system calls.
+    pub(crate) const fn calls_and_trace(&self) -> (u64, Digest) {
+        (self.fingerprint.calls, self.fingerprint.trace)
     }
 
     /// # Errors
@@ -90,6 +125,14 @@ impl WorldFile {
         Ok(prepared)
     }
 
+    /// File and test of the run that goes on from this branch, in the place of all later ones.
+    pub(crate) fn branched(&self, test: &PreparedTest, from: Branch) -> (WorldFile, PreparedTest) {
+        let (mut inputs, mut test) = (self.inputs.clone(), test.clone());
+        inputs.fitting.test.timing.branch(from.at, from.seed);
+        test.fitting.test.timing.branch(from.at, from.seed);
+        (WorldFile::new(inputs, self.fingerprint.clone()), test)
+    }
+
     /// Repeats the run of the folder `first` in a new folder at `place`.
     ///
     /// # Errors
@@ -102,18 +145,9 @@ impl WorldFile {
         looking: &Looking,
         counter: &InterruptCounter,
     ) -> Result<SecondRun, Failure> {
-        let failed = |error: &dyn std::fmt::Display| match counter.is_interrupted() {
-            true => Failure::new(Status::Interrupted, "the repetition was interrupted", ""),
-            false => environment_failure("the repetition failed", error),
-        };
-        let made = std::fs::create_dir(&place).and_then(|()| place.canonicalize());
-        let scratch =
-            Scratch { folder: RunFolder::at(made.map_err(|it| failed(&it))?), is_kept: false };
-        let (folder, begun) = (&scratch.folder, trial::begun(first.id(), "", prepared));
-        write_inputs(folder, &begun, prepared.test())?;
-        if prepared.compresses {
-            folder.compress_history().map_err(|it| failed(&it))?;
-        }
+        let failed = |error: &dyn Display| repetition_failure(error, counter);
+        let (scratch, begun) = Scratch::begin(prepared, first, &place, counter)?;
+        let folder = &scratch.folder;
         let purpose = Purpose::RepetitionOf(first, looking);
         let launch = Launch { prepared, inputs: &self.inputs, folder, purpose };
         let Ended { output, fingerprint, divergence } =
@@ -125,16 +159,34 @@ impl WorldFile {
         };
         let mut differences = Vec::from_iter(self.differing_calls(&now, divergence));
         differences.extend(self.fingerprint.differing_files(&now, [first, folder]));
-        let mut changes = self.fingerprint.changes(&now);
+        let changes = self.changes(prepared, &now);
+        let (calls, trace, patience) = (now.calls, now.trace, self.inputs.patience);
+        let mut sights = sights::take(folder, looking).map_err(|it| failed(&it))?;
+        let exchanges = std::mem::take(&mut sights.exchanges);
+        Ok(SecondRun {
+            calls,
+            trace,
+            differences,
+            changes,
+            exchanges,
+            sights,
+            begun,
+            patience,
+            output,
+            scratch,
+        })
+    }
+
+    /// Describes the changes of programs and surroundings since the first run.
+    pub(super) fn changes(&self, prepared: &PreparedTest, now: &Fingerprint) -> Vec<String> {
+        let mut changes = self.fingerprint.changes(now);
         let system = prepared.system.programs().and_then(Foreign::digest);
         if let Some((before, now)) = prepared.plan.system_digest.zip(system)
             && before != now
         {
             changes.push(format!("the files of the system have changed: {before}, now {now}"));
         }
-        let (calls, trace, patience) = (now.calls, now.trace, self.inputs.patience);
-        let exchanges = Exchanges::default();
-        Ok(SecondRun { calls, trace, differences, changes, exchanges, begun, patience, output, scratch })
+        changes
     }
 
     fn differing_calls(&self, now: &Fingerprint, divergence: Option<String>) -> Option<String> {
@@ -150,6 +202,15 @@ impl WorldFile {
 }
 
 impl SecondRun {
+    pub(crate) const fn folder(&self) -> &RunFolder {
+        &self.scratch.folder
+    }
+
+    pub(crate) fn into_look(self) -> Look {
+        let SecondRun { calls, differences, changes, sights, .. } = self;
+        Look { calls, differences, changes, sights }
+    }
+
     pub(super) fn keep_folder(mut self) {
         self.scratch.is_kept = true;
     }

@@ -29,6 +29,11 @@ impl Receiver {
         Receiver { window: self.window.clone(), has_ended: self.has_ended, ..Receiver::default() }
     }
 
+    /// Number of bytes that the program has read.
+    pub(in crate::network) fn consumed(&self) -> u64 {
+        self.window.start.saturating_sub(self.bytes.len() as u64 + u64::from(self.has_ended))
+    }
+
     fn add(&mut self, segment: Segment) {
         let known = self.early.get(&segment.start);
         if known.is_none_or(|it| it.positions().end < segment.positions().end) {

@@ -78,6 +78,10 @@ impl Sender {
         self.end += 1;
     }
 
+    pub(in crate::network) const fn written(&self) -> u64 {
+        self.end
+    }
+
     pub(super) fn unacknowledged(&self) -> usize {
         (self.end - self.window.start) as usize
     }

@@ -57,8 +57,9 @@ impl World {
         &mut self,
         call: &Call,
         to: Option<HostId>,
-        _data: &[u8],
+        data: &[u8],
     ) {
+        self.watch_send(call, to, data);
         if let Some(machine) = self.machines.by_host.get_mut(&call.host)
             && machine.follower.count_send()
         {
