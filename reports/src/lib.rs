@@ -23,6 +23,8 @@ mod grades;
 #[doc(hidden)]
 pub mod hunt;
 #[doc(hidden)]
+pub mod inevitable;
+#[doc(hidden)]
 pub mod known;
 #[doc(hidden)]
 pub mod logs;

@@ -111,6 +111,12 @@ impl Disk {
         self.server.settle(is_power_cut)
     }
 
+    /// Lets another seed decide later power cuts and damage.
+    #[doc(hidden)]
+    pub fn reseed(&self, seed: Seed) {
+        self.server.reseed(seed);
+    }
+
     /// Holds the `count`-th write or sync from now, counted from 1. A held write has reached the
     /// cache. A held sync has no effect, and all other syncs wait behind it.
     pub fn hold_at(&self, point: CrashPoint, count: u32) {

@@ -33,7 +33,7 @@ use run_observer::RunObserver;
 /// Longest time in [`Pool::wait`].
 const WAIT_MAX: Duration = Duration::from_millis(100);
 /// Stack of a run's thread: that of a main thread.
-const STACK_BYTES: usize = 8 << 20;
+pub(crate) const STACK_BYTES: usize = 8 << 20;
 /// Number of the attempt that has the machine to itself, and is therefore the last.
 const LONE_ATTEMPT: u32 = 3;
 
@@ -254,7 +254,7 @@ fn is_cleaned_up(done: &FinishedRun) -> bool {
     !rows.filter(|row| row.name == tribunal_engine::CLEANED_UP).any(Check::has_failed)
 }
 
-fn no_thread(error: &std::io::Error) -> Failure {
+pub(crate) fn no_thread(error: &std::io::Error) -> Failure {
     let help = "lower --jobs, or see `tribunal doctor`";
     Failure::new(Status::Environment, format!("cannot start a thread: {error}"), help)
 }

@@ -27,6 +27,7 @@ mod swarm;
 mod system;
 pub(crate) mod timetable;
 mod triggers;
+mod world_timing;
 
 pub use consistency_model::isolation_levels;
 pub(crate) use files::{read_plan_text, with_absolute_paths};
@@ -168,6 +169,7 @@ pub(crate) fn prepare_from(
         shares_gates: false,
         is_blind: false,
         is_checked_briefly: false,
+        is_try: false,
         knows_stale_reads,
         fitting: Fitting::default(),
     };
@@ -175,6 +177,7 @@ pub(crate) fn prepare_from(
     prepared.chosen_promise()?;
     add_faults(&mut sources, &mut prepared)?;
     prepared.check_triggers()?;
+    world_timing::add(&sources, &mut prepared)?;
     prepared.settings = sources.decided;
     prepared.settings.extend(prepared.thresholds.iter().map(Threshold::setting));
     settings.origins.restate(&mut prepared.settings);

@@ -2,9 +2,11 @@
 
 mod launcher;
 mod links;
+mod load;
 mod machine;
 mod observer;
 mod sockets;
 mod virtual_host;
 
+pub use load::set_load;
 pub use virtual_host::{VirtualHost, VirtualOptions, virtual_cluster};

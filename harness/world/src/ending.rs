@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::{HoldSide, Nanos, NodeId};
 
 use crate::{Divergence, HostId};
 
@@ -28,6 +29,25 @@ pub struct Ending {
     pub programs: BTreeSet<PathBuf>,
     /// Description of the timing that the seed chose.
     pub timing: String,
+    /// Holds that took effect, in order of time.
+    pub holds: Vec<HeldThread>,
+}
+
+/// Thread that a hold kept waiting.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HeldThread {
+    /// Node of the thread.
+    pub node: NodeId,
+    /// Its id in the world.
+    pub thread: i32,
+    /// Name of its system call.
+    pub call: String,
+    /// Side of the call on which it waited.
+    pub side: HoldSide,
+    /// Time of the history at which the wait began.
+    pub began: Nanos,
+    /// Length of the wait. A kill or the end of the load shortens it.
+    pub lasted: Nanos,
 }
 
 /// Thing that a program did and the world does not model.

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tribunal_cluster::launching::Order;
 use tribunal_cluster::{LinkState, NodeOutage};
-use tribunal_history::{Action, Nanos, NodeId};
+use tribunal_history::{Action, Nanos, NodeId, WorldTiming};
 
 use crate::Member;
 
@@ -27,6 +27,10 @@ pub(crate) enum Request {
         /// Present time of the history.
         elapsed: Nanos,
     },
+    /// Gives the branches and holds.
+    SetTiming(WorldTiming),
+    /// Tells that the load has begun or ended.
+    SetLoad(bool),
     /// Tells the owner of the calling thread's next child.
     NextChild(Member),
     /// Kills, pauses or continues one program or a whole node. Answers the number of processes.

@@ -32,6 +32,9 @@ pub(super) fn sentences(trial: &Trial) -> Vec<String> {
         };
         add(start, &row.figure);
     }
+    if let Some(row) = trial.health_row(GateKind::Holds) {
+        add("Held threads", &row.figure);
+    }
     if let Some(row) = trial.health_row(GateKind::WorldGaps) {
         add("Gaps of the virtual world", &row.figure);
     }

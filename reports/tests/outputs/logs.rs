@@ -166,7 +166,7 @@ fn hostile_logs_give_a_bounded_profile_and_page() {
     });
     assert!(json!(run.profile()).to_string().len() < 256 << 10);
     let report = run.report(&[], all());
-    let page = render_run_html(&run.trial, &run.record, &[], None, Some(&report));
+    let page = render_run_html(&run.trial, &run.record, &[], None, Some(&report), None);
     assert!(page.len() < 2 << 20 && !page.contains("<img>") && page.contains("may be too low"));
     assert!(!(report.rows_text() + &report.clues_text(5)).contains('\u{1b}'));
 }
@@ -187,7 +187,7 @@ fn long_test_the_page_filters_logs_and_follows_clues() {
     let Some(mut browser) = Browser::start_or_skip() else { return };
     let run = Run::new(1, false).log(1, 1_000, "One").log(2, 2_000, "Two").log(3, 3_000, "Three");
     let (report, file) = (run.report(&[], all()), browser.folder().join("page.html"));
-    let page = render_run_html(&run.trial, &run.record, &[], None, Some(&report));
+    let page = render_run_html(&run.trial, &run.record, &[], None, Some(&report), None);
     std::fs::write(&file, page).unwrap();
     for (width, scheme) in [(420, "light"), (1_280, "dark")] {
         browser.open(&file, width, scheme);

@@ -41,6 +41,8 @@ struct State {
     past_cuts: PastCuts,
     /// Connection of a process that is about to offer a mount.
     caller: Option<Arc<UnixStream>>,
+    /// Seed of power cuts and damage.
+    fault_seed: Seed,
     cuts: u64,
     damages: u64,
 }
@@ -90,6 +92,7 @@ impl Server {
                 parked: None,
                 past_cuts: PastCuts::default(),
                 caller: None,
+                fault_seed: seed,
                 cuts: 0,
                 damages: 0,
             }),
@@ -99,6 +102,10 @@ impl Server {
             options,
             seed,
         })
+    }
+
+    pub(crate) fn reseed(&self, seed: Seed) {
+        lock(&self.state).fault_seed = seed;
     }
 
     pub(crate) fn sync_all(&self) {
@@ -245,7 +252,7 @@ impl Server {
             return Ok(Cut::default());
         }
         let at = holds.cut_at.or(holds.released_at).unwrap_or_else(|| lock(&self.control).now());
-        let mut random = self.seed.child_at("cut", state.cuts).random();
+        let mut random = state.fault_seed.child_at("cut", state.cuts).random();
         let cut =
             volume.cut(at.saturating_duration_since(booted_at), &mut state.past_cuts, &mut random);
         state.stored.store(&mut volume);
@@ -268,7 +275,7 @@ impl Server {
     pub(crate) fn damage(&self, damage: Damage) -> io::Result<Vec<String>> {
         let mut state = lock(&self.state);
         state.damages += 1;
-        let mut random = self.seed.child_at("damage", state.damages).random();
+        let mut random = state.fault_seed.child_at("damage", state.damages).random();
         state.unmounted()?.damage(damage, &mut random)
     }
 

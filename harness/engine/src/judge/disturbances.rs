@@ -24,9 +24,19 @@ pub struct Disturbances {
     /// Whether a virtual world may have answered a call unlike Linux, which can stop a program.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_inexact_calls: bool,
+    /// Whether the stalls are those of single threads, which the plan of a virtual run has held.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_holds: bool,
 }
 
 impl Disturbances {
+    /// Records holds that count as pauses, each with its beginning and its length.
+    pub(crate) fn note_holds(&mut self, holds: &[(Nanos, Nanos)]) {
+        self.has_holds |= !holds.is_empty();
+        self.stalls.extend(holds.iter().map(|&(began, longest)| Stall { began, longest }));
+        self.stalls.sort_by_key(|it| it.began);
+    }
+
     /// Records a delay of the driver at some time after `since`, if it is long enough.
     pub(crate) fn note_delay(&mut self, since: Nanos, delay: Nanos) {
         if delay > Stall::GAP_MAX && self.stalls.len() < STALLS_MAX {

@@ -1,7 +1,7 @@
 //! Gates that follow from the record of a run and its findings.
 
 use tribunal_history::{
-    Check, Claim, EventKind, FaultFamily, FaultProfile, Function, GateKind, History, Record,
+    Check, Claim, EventKind, FaultFamily, FaultProfile, Function, GateKind, History, Hold, Record,
     TestFile, Trial,
 };
 
@@ -61,6 +61,11 @@ pub(super) fn judged_claim_gate(
 /// Failed gate for stalls that may explain what the checkers found.
 pub(super) fn stall_gate(disturbances: &Disturbances) -> Check {
     let stalls = disturbances.stalls_text();
+    if disturbances.has_holds {
+        let figure = format!("the plan held threads for {stalls}, which counts as a pause");
+        let remedy = format!("shorten the holds to {}, or use a pause instead", Hold::BRIEF_MAX);
+        return GateKind::NoStall.check(false, figure, remedy);
+    }
     GateKind::NoStall.check(
         false,
         format!("this machine stalled for {stalls}, which counts as a pause"),

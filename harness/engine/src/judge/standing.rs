@@ -1,6 +1,6 @@
 //! Decides what one violation means for its run.
 
-use tribunal_checkers::{Checker, NoCrash};
+use tribunal_checkers::{Checker, FailureDetector, NoCrash};
 use tribunal_history::{
     Claim, FaultFamily, Finding, Nanos, Phase, Promise, Record, RunState, Trial,
 };
@@ -10,6 +10,11 @@ use super::behind::SetAside;
 use super::disturbances::Disturbances;
 use super::evidence::RECOVERY;
 use super::lasting::NOTHING_INVENTED;
+
+/// Shortest hold after which a program may rightly take its thread for stuck, and give up.
+const STUCK_MIN: Nanos = Nanos::from_secs(1);
+/// Anomaly with a deadline, under a promise that has none.
+const JOB_NEVER_ENDS: &str = "job never ends";
 
 /// Facts about a run that its record lacks, and on which the meaning of a violation depends.
 #[derive(Clone, Debug, Default)]
@@ -110,7 +115,7 @@ impl Excuses<'_> {
         if claim.rung(&faults).is_none() {
             return Standing::Doubted(Doubt::UncoveredFault);
         }
-        let Disturbances { stalls, clock_gap, data_gap, has_inexact_calls } =
+        let Disturbances { stalls, clock_gap, data_gap, has_inexact_calls, has_holds } =
             &self.circumstances.disturbances;
         let came_first =
             |since: Option<Nanos>| since.is_some_and(|it| until.is_none_or(|end| it <= end));
@@ -122,6 +127,11 @@ impl Excuses<'_> {
         {
             return Standing::Doubted(Doubt::Gap);
         }
+        let mut earlier = stalls.iter().filter(|it| came_first(Some(it.began)));
+        if *has_holds && earlier.any(|it| hold_explains(it.longest, promise, violation)) {
+            return Standing::Doubted(Doubt::Stall);
+        }
+        faults.hits_leader |= *has_holds;
         // Nobody knows whether the nodes stalled too, so what a pause allows is not expected.
         faults.insert(FaultFamily::Pause);
         let pause_excuses = || match claim.rung(&faults) {
@@ -136,6 +146,16 @@ impl Excuses<'_> {
             false => Standing::Proven,
         }
     }
+}
+
+/// Whether a hold of this length may cause the violation even if the claim covers pauses. Checkers
+/// of promises about time leave out the pauses of the record, which has no holds.
+fn hold_explains(length: Nanos, promise: Option<Promise>, violation: &Finding) -> bool {
+    use Promise::{Convergent, EndsWithin, ListedWithin, NonBlocking, OneAtATime};
+    matches!(promise, Some(Convergent | EndsWithin(_) | ListedWithin(_) | NonBlocking | OneAtATime))
+        || violation.checker == FailureDetector::new(length).name()
+        || length >= STUCK_MIN
+            && (is_lack_of_progress(promise, violation) || violation.anomaly == JOB_NEVER_ENDS)
 }
 
 /// Whether a program that hangs or gives up is enough to cause this violation.

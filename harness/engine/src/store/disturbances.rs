@@ -1,5 +1,7 @@
 //! File with the stalls and gaps of a live run.
 
+use tribunal_history::Nanos;
+
 use super::{RunFolder, StoreError};
 use crate::Disturbances;
 
@@ -22,6 +24,17 @@ impl RunFolder {
     pub fn note_inexact_calls(&self) -> Result<(), StoreError> {
         let mut disturbances = self.disturbances().unwrap_or_default();
         disturbances.has_inexact_calls = true;
+        self.write_disturbances(&disturbances)
+    }
+
+    /// Adds the holds of a virtual run that count as pauses, each with its beginning and length.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    #[doc(hidden)]
+    pub fn note_holds(&self, holds: &[(Nanos, Nanos)]) -> Result<(), StoreError> {
+        let mut disturbances = self.disturbances().unwrap_or_default();
+        disturbances.note_holds(holds);
         self.write_disturbances(&disturbances)
     }
 

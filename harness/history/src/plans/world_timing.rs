@@ -1,5 +1,6 @@
 //! Changes to the timing that a virtual world draws from the plan's seed.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -16,6 +17,22 @@ pub struct WorldTiming {
     /// Holds, in any order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub holds: Vec<Hold>,
+    /// Parts that the nodes get even if no fault needs them. Each changes a run from its start, so
+    /// it must outlast the removal of its faults.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub equipment: BTreeSet<MachinePart>,
+}
+
+/// Part of a node's machine that only some faults need.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum MachinePart {
+    /// Disk that can fail, and lose unsynced data.
+    Disk,
+    /// Wall clock of its own.
+    WallClock,
+    /// Monotonic clock of its own.
+    MonotonicClock,
 }
 
 /// Moment from which a world draws from another seed.
@@ -73,9 +90,20 @@ impl WorldTiming {
     /// Largest number of branches, and of holds.
     pub const COUNT_MAX: usize = 1_000;
 
-    /// Whether the plan's seed alone decides the timing.
+    /// Whether there is nothing to store.
     pub fn is_empty(&self) -> bool {
-        self.branches.is_empty() && self.holds.is_empty()
+        self.branches.is_empty() && self.holds.is_empty() && self.equipment.is_empty()
+    }
+
+    /// Words for what other clusters leave out; `None` without branches and holds.
+    pub fn left_out(&self) -> Option<String> {
+        let what = match (self.branches.len(), self.holds.len()) {
+            (0, 0) => return None,
+            (_, 0) => "branches",
+            (0, _) => "holds",
+            _ => "branches and holds",
+        };
+        Some(format!("the plan's {what}: only --cluster virtual has them"))
     }
 
     /// Lets `seed` decide everything from `at` on. This removes later branches, but no holds.

@@ -15,7 +15,7 @@ const SHRINK_SETTINGS: [&str; 5] = ["shrunk by", "shrunk from", "shrunk faults",
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 21] = [
+    const FIXED: [GateKind; 22] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -37,6 +37,7 @@ impl GateKind {
         GateKind::DataMet,
         GateKind::RepeatsExactly,
         GateKind::WorldGaps,
+        GateKind::Holds,
     ];
 
     /// Kind of a stored gate with this name.
@@ -79,6 +80,7 @@ impl GateKind {
             GateKind::DataReached => ["faults reach the data", ""],
             GateKind::RepeatsExactly => ["repeats exactly", ""],
             GateKind::WorldGaps => ["gaps of the virtual world", ""],
+            GateKind::Holds => ["held threads", ""],
             GateKind::Threshold(limit) => [THRESHOLD, limit],
             GateKind::Other(name) => [name, ""],
         }

@@ -57,6 +57,8 @@ pub enum GateKind {
     RepeatsExactly,
     /// Things that a virtual world refused, or did not control.
     WorldGaps,
+    /// Threads that the holds of a virtual run kept waiting.
+    Holds,
 }
 
 impl GateKind {

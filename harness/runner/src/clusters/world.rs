@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use tribunal_cluster::{Cluster, MessageLatency};
-use tribunal_history::Plan;
+use tribunal_history::{Plan, WorldTiming};
 use tribunal_systems::Foreign;
 use tribunal_world::{VirtualOptions, virtual_cluster};
 
@@ -23,6 +23,7 @@ pub(super) fn refuses(system: &dyn SystemUnderTest) -> Option<(String, &'static 
 /// Makes the cluster without starting it. Only the controller inside a world can use it.
 pub(crate) fn cluster(
     plan: &Plan,
+    timing: WorldTiming,
     system: &dyn SystemUnderTest,
     token: String,
     lossy: bool,
@@ -34,6 +35,7 @@ pub(crate) fn cluster(
         lossy,
         origin: origin.into(),
         seed: plan.seed,
+        timing,
         ports: system.programs().and_then(Foreign::ports),
         messages: messages.map(|network| (network, MessageLatency::of(plan))),
     }))

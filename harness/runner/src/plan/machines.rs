@@ -10,7 +10,7 @@ use tribunal_systems::Foreign;
 
 use crate::clusters::{Driver, KUBERNETES, SSH};
 use crate::failure::{Failure, usage};
-use crate::plan::{PreparedTest, whole_number};
+use crate::plan::{PreparedTest, whole_number, world_timing};
 
 /// Options of the disks of unmodified programs.
 pub(crate) const DISK_OPTIONS: &[&str] =
@@ -108,12 +108,8 @@ impl PreparedTest {
         Ok(options)
     }
 
-    /// Tracer and disk of the nodes; `None` if no fault of the run needs them.
-    ///
-    /// # Errors
-    /// If the run has disks, and one of their options is invalid.
-    pub(crate) fn machines(&self) -> Result<Option<MachineOptions>, Failure> {
-        let Some(programs) = self.system.programs() else { return Ok(None) };
+    /// Kinds of fault for which the schedule needs the nodes to be equipped.
+    pub(super) fn needed_kinds(&self) -> Vec<FaultKind> {
         let refused = self.refused();
         let kind = |it: &PlannedFault| (!refused.contains_key(&it.id)).then(|| it.kind.installed());
         let mut kinds: Vec<FaultKind> = self.plan.schedule.faults.iter().filter_map(kind).collect();
@@ -121,6 +117,17 @@ impl PreparedTest {
             // Only the disk of power cuts sees these calls.
             kinds.push(FaultKind::Power);
         }
+        kinds
+    }
+
+    /// Tracer and disk of the nodes; `None` if no fault of the run needs them.
+    ///
+    /// # Errors
+    /// If the run has disks, and one of their options is invalid.
+    pub(crate) fn machines(&self) -> Result<Option<MachineOptions>, Failure> {
+        let Some(programs) = self.system.programs() else { return Ok(None) };
+        let mut kinds = self.needed_kinds();
+        kinds.extend(self.test().timing.equipment.iter().copied().map(world_timing::fault_of));
         // In other runs, a folder may use the names of these options for its own ends.
         let has_disk = kinds.iter().copied().any(MachineOptions::is_of_disk);
         let disk = if has_disk { self.disk_options()? } else { DiskOptions::default() };

@@ -19,7 +19,7 @@ use crate::store::stored::StoredRun;
 ///
 /// # Errors
 /// If a file of the run is missing, or the cluster does not support the plan.
-pub(super) fn plan_for_cluster(
+pub(crate) fn plan_for_cluster(
     context: &Context,
     settings: &ReplaySettings,
     stored: &StoredRun,
@@ -31,6 +31,7 @@ pub(super) fn plan_for_cluster(
     let mut left_out = Vec::new();
     cluster.clone_into(&mut plan.settings.cluster);
     left_out.extend(without_foreign_options(&mut plan.settings, cluster));
+    left_out.extend(plan.timing.left_out().filter(|_| cluster != crate::clusters::VIRTUAL));
     if settings.keeps_targets == Some(true) {
         left_out.extend(use_recorded_faults(&mut plan, stored, context)?);
     }

@@ -7,7 +7,7 @@ use std::time::Instant;
 use tokio::sync::{mpsc, watch};
 use tribunal_cluster::{Cluster, ClusterError, Ledger};
 use tribunal_engine::{Access, ClusterWithSpec, LiveOptions, Progress, RunFolder};
-use tribunal_history::{Action, FaultFamily, Plan, Status};
+use tribunal_history::{Action, FaultFamily, MachinePart, Plan, Status};
 use tribunal_systems::{Authority, ClientSecurity, Clients, FolderSystem, Foreign, TlsError};
 
 use super::Patience;
@@ -81,7 +81,8 @@ fn cluster_and_access(
     let spec = spec.expect("invariant: a system whose clients connect has nodes");
     let machines = prepared.machines().ok().flatten();
     let mut cluster = if prepared.cluster.is_virtual() {
-        world::cluster(plan, &*prepared.system, tokens.0, is_lossy(prepared), origin)
+        let timing = prepared.test().timing.clone();
+        world::cluster(plan, timing, &*prepared.system, tokens.0, is_lossy(prepared), origin)
     } else {
         machines.iter().try_for_each(|machines| prepared.probe(machines))?;
         real_cluster(folder, tokens, origin, program, prepared)?
@@ -95,7 +96,8 @@ fn cluster_and_access(
 
 /// Whether our own nodes lose unsynced bytes at a kill.
 fn is_lossy(prepared: &PreparedTest) -> bool {
-    prepared.plan.schedule.families().contains(&FaultFamily::Power)
+    (prepared.plan.schedule.families().contains(&FaultFamily::Power)
+        || prepared.test().timing.equipment.contains(&MachinePart::Disk))
         && prepared.system.programs().is_none()
 }
 

@@ -11,7 +11,7 @@ use tribunal_cluster::{
     MachineOptions, MessageLatency, MessageNetwork, NodeOutage, NodePlacement, ProcessHost,
     ProcessOptions, ProxiedLinks, SystemPorts, Unsupported, private_network,
 };
-use tribunal_history::{Fault, NodeId, Seed};
+use tribunal_history::{Fault, NodeId, Seed, WorldTiming};
 use tribunal_netfault::addresses;
 
 use super::launcher::{Supervisor, VirtualLauncher};
@@ -36,6 +36,8 @@ pub struct VirtualOptions {
     pub origin: Instant,
     /// Seed of the run.
     pub seed: Seed,
+    /// Branches and holds of the run.
+    pub timing: WorldTiming,
     /// Ports that the system specifies, if any.
     pub ports: Option<SystemPorts>,
     /// Network of a system whose nodes exchange messages on standard input and output.
@@ -89,6 +91,7 @@ impl VirtualHost {
         let machines = self.machines.as_ref().map(MachineOptions::to_text);
         let elapsed = self.options.origin.elapsed().into();
         Request::Open { nodes, machines, elapsed }.ask::<()>().map_err(broken)?;
+        Request::SetTiming(self.options.timing.clone()).ask::<()>().map_err(broken)?;
         self.nodes = nodes;
         let ledger = Arc::new(Ledger::create_for(Controller::of_world(), ROOT.as_ref(), RUN_ID)?);
         let HostSetup { places, links } = match self.options.messages {

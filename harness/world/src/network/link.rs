@@ -63,6 +63,14 @@ impl Links {
         Links { seed, latency: random.between(least, 2 * least), links: BTreeMap::new() }
     }
 
+    pub(super) fn reseed(&mut self, seed: Seed) {
+        (self.seed, self.latency) = (seed, Links::new(seed).latency);
+        for ((from, to), link) in &mut self.links {
+            let seed = seed.child(&format!("{from} {to}"));
+            (link.seed, link.random, link.latency) = (seed, seed.random(), self.latency);
+        }
+    }
+
     pub(super) fn get(&self, from: IpAddr, to: IpAddr) -> Option<&Link> {
         self.links.get(&(from, to))
     }

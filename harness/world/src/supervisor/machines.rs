@@ -22,7 +22,7 @@ use tribunal_cluster::launching::{
     Answer, LocalMachine, MachinePlace, MachineState, Order, data_folder,
 };
 use tribunal_disk::{Deferrals, Disk};
-use tribunal_history::NodeId;
+use tribunal_history::{NodeId, Seed};
 use tribunal_tracer::{Clock, Follower, VirtualTime};
 
 use super::World;
@@ -70,6 +70,13 @@ impl Default for Machines {
 }
 
 impl Machines {
+    pub(super) fn reseed_disks(&self, seed: Seed) -> io::Result<()> {
+        self.by_host.iter().try_for_each(|(host, machine)| {
+            let seed = seed.child_at("disk", host.0.into());
+            machine.thread.run(move |it| it.disk().into_iter().for_each(|disk| disk.reseed(seed)))
+        })
+    }
+
     /// Host whose mounted disk is this device.
     pub(super) fn host_of_disk(&self, device: u64) -> Option<HostId> {
         let mut mounted = self.by_host.iter().filter(|(_, machine)| machine.is_mounted);

@@ -107,6 +107,7 @@ impl World {
             let process = self.process(thread.process);
             process.threads.retain(|it| *it != id);
             process.busy += thread.busy;
+            self.forget_holds(id);
         }
     }
 

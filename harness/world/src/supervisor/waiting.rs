@@ -8,7 +8,7 @@ use super::call::{Call, Handled, Outcome};
 use super::calls::FutexKey;
 use super::clocks::Deadline;
 use super::files::FileId;
-use crate::ids::{MICROSECOND, Time};
+use crate::ids::{MICROSECOND, MILLISECOND, Time};
 
 /// State of a call between the runs of its handler.
 #[derive(Default)]
@@ -49,6 +49,13 @@ impl World {
             self.thread(call.thread).wait.deadline =
                 span.map(|it| self.deadline_after(call.host, it));
         }
+    }
+
+    /// Ends a timeout of the controller at a whole millisecond, in which its timers count. They
+    /// would otherwise be late by a part that depends on its last wake-up, and so on later faults.
+    pub(super) fn aligned_for_controller(&self, call: &Call, span: Time) -> Time {
+        let is_aligned = span > 0 && call.process == self.first && self.has_controller;
+        if is_aligned { span - self.now % MILLISECOND } else { span }
     }
 
     /// Time until the timeout of a call.

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, watch};
 use tribunal_cluster::{ClusterError, THIS_PROGRAM};
 use tribunal_engine::{Progress, RunFolder, RunOutput, Timeline, drive_with};
-use tribunal_history::{NodeId, TestFile};
+use tribunal_history::{NodeId, Phase, TestFile};
 use tribunal_world::RUN_FOLDER;
 
 use super::inputs::Inputs;
@@ -105,7 +105,13 @@ pub fn run_controller(
     let (progress, mut watching) = watch::channel(Progress::default());
     let (results, ()) = runtime.block_on(async {
         let follow = async {
+            let mut had_load = false;
             while watching.changed().await.is_ok() {
+                let has_load = watching.borrow().phase == Some(Phase::Load);
+                if std::mem::replace(&mut had_load, has_load) != has_load {
+                    // A supervisor that has taken the timing also takes this.
+                    let _ = tribunal_world::set_load(has_load);
+                }
                 // If this fails, so does the last report.
                 let _ = send(output, &Report::Progress(watching.borrow_and_update().clone()));
             }

@@ -24,16 +24,16 @@ const DESCRIBED_MAX: usize = 3;
 /// Size above which a file is not searched for the line that differs.
 const SEARCHED_BYTES_MAX: u64 = 128 << 20;
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Fingerprint {
     pub(super) calls: u64,
     /// Digest of all system calls.
     pub(super) trace: Digest,
     /// Record and logs, by their paths in the run's folder.
-    files: BTreeMap<String, Digest>,
+    pub(super) files: BTreeMap<String, Digest>,
     /// SHA-256 of each program and library, by its path.
-    programs: BTreeMap<String, String>,
-    surroundings: BTreeMap<String, String>,
+    pub(super) programs: BTreeMap<String, String>,
+    pub(super) surroundings: BTreeMap<String, String>,
 }
 
 impl Fingerprint {

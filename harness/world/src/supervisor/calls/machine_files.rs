@@ -54,7 +54,7 @@ impl World {
             "sys/kernel/hostname" => format!("{}\n", call.host),
             "sys/kernel/random/uuid" => uuid(&mut self.process(call.process).random),
             "sys/kernel/random/boot_id" => {
-                let host = self.seed.child_at("host", call.host.0.into());
+                let host = self.branches.first_seed.child_at("host", call.host.0.into());
                 uuid(&mut host.child_at("boot", self.census(call.host).boots).random())
             }
             other => match other.rsplit_once("/net/") {

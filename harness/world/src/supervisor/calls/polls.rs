@@ -149,7 +149,7 @@ impl World {
         let most = most.min(DESCRIPTORS_MAX as usize);
         let timeout = match call.number {
             libc::SYS_epoll_pwait2 => call.memory.timeout(call.args[3])?,
-            _ => milliseconds(call.int(3)),
+            _ => milliseconds(call.int(3)).map(|it| self.aligned_for_controller(call, it)),
         };
         self.set_timeout(call, timeout);
         let epoll = self.keep_open(call, call.int(0))?;

@@ -1,0 +1,80 @@
+//! Branches and holds in the report, and the holds that count as pauses.
+
+use tribunal_engine::{RunFolder, RunOutput};
+use tribunal_history::{GateKind, Hold, Nanos, WorldTiming};
+use tribunal_world::HeldThread;
+
+/// Largest number of branches, and of holds, that the report names.
+const NAMED_MAX: usize = 6;
+/// Brief holds count as a pause if those of one such window add up to more than [`SUM_MAX`].
+const WINDOW: Nanos = Nanos::from_secs(1);
+const SUM_MAX: Nanos = Nanos::from_millis(100);
+
+pub(super) fn note(
+    timing: &WorldTiming,
+    held: &[HeldThread],
+    folder: &RunFolder,
+    output: &mut RunOutput,
+) {
+    if !timing.branches.is_empty() {
+        let texts = timing.branches.iter().map(|it| format!("seed {} from {}", it.seed, it.at));
+        output.facts.push(("branches".into(), listed(texts)));
+    }
+    if timing.holds.is_empty() {
+        return;
+    }
+    let texts = held.iter().map(|HeldThread { node, thread, call, side, began, lasted }| {
+        let began = began.as_secs_f64();
+        format!("thread {thread} of {node} for {lasted} {side} {call} at {began:.6} s")
+    });
+    output.health.push(GateKind::Holds.row(match held {
+        [] => "none, because no hold met its call during the load".to_owned(),
+        _ => listed(texts),
+    }));
+    // Without the file a hold could accuse the system, so the run then gets no verdict.
+    if let Err(error) = folder.note_holds(&pauses(held)) {
+        output.harness_errors.push(error.to_string());
+        output.cut_short = true;
+    }
+}
+
+fn listed(texts: impl ExactSizeIterator<Item = String>) -> String {
+    let rest = texts.len().saturating_sub(NAMED_MAX);
+    let rest = (rest > 0).then(|| format!("and {rest} more"));
+    texts.take(NAMED_MAX).chain(rest).collect::<Vec<_>>().join("; ")
+}
+
+/// Beginning of each pause, with the length of the holds in its window. `held` is in order of time.
+fn pauses(held: &[HeldThread]) -> Vec<(Nanos, Nanos)> {
+    let pause = |(position, first): (usize, &HeldThread)| {
+        let near = held[position..].iter().take_while(|it| it.began < first.began + WINDOW);
+        let sum = Nanos(near.map(|it| it.lasted.0).sum());
+        (first.lasted > Hold::BRIEF_MAX || sum > SUM_MAX).then_some((first.began, sum))
+    };
+    held.iter().enumerate().filter_map(pause).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_history::{HoldSide, NodeId};
+
+    use super::*;
+
+    #[test]
+    fn long_holds_and_dense_brief_ones_are_pauses() {
+        let first_pause = |count, interval, length| {
+            let held = (0..count).map(|number: u64| HeldThread {
+                node: NodeId(1),
+                thread: 7,
+                call: "fsync".into(),
+                side: HoldSide::Before,
+                began: Nanos::from_millis(500 + number * interval),
+                lasted: Nanos::from_millis(length),
+            });
+            pauses(&held.collect::<Vec<_>>()).first().map(|it| (it.0.as_millis(), it.1.as_millis()))
+        };
+        assert_eq!(first_pause(1, 0, 11), Some((500, 11)));
+        assert_eq!(first_pause(50, 100, 10), None);
+        assert_eq!(first_pause(11, 10, 10), Some((500, 110)));
+    }
+}
