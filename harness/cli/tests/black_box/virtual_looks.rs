@@ -136,7 +136,7 @@ fn slow_test_wireshark_finds_no_flaw_in_a_capture() {
         tshark.args(["-n", "-o", "tcp.check_checksum:true", "-Y", filter, "-r"]);
         Ended::of(tshark.arg(liar.path("all.pcap"))).exits(0).stdout.lines().count()
     };
-    assert_eq!(count("tcp.srcport == 8000 && tcp contains \"987654321\""), 1);
+    assert_eq!(count("tcp.srcport == 8000 && tcp contains \"987654321}\""), 1);
     assert_eq!(count("tcp.analysis.flags || tcp.checksum.status == 0 || _ws.malformed"), 0);
 }
 
@@ -153,7 +153,7 @@ fn nothing_of_a_stopped_world_survives_a_kill() {
     BufReader::new(replay.stdout.take().unwrap()).read_line(&mut String::new()).unwrap();
     let all = descendants(replay.id());
     replay.kill().and_then(|()| replay.wait()).unwrap();
-    // Keeper, supervisor, controller and server; visitor, shell and its child.
+    // The keeper, supervisor, controller and server; visitor, shell and its child.
     assert!(all.len() >= 7, "{all:?}");
     let runs = |id: &u32| fs::read(format!("/proc/{id}/cmdline")).is_ok_and(|it| !it.is_empty());
     wait_until("all have ended", || !all.iter().any(runs));

@@ -1,4 +1,4 @@
-//! The last sends between hosts in a span of time, and what became of them.
+//! The last sends between hosts in a span of time, with their outcomes.
 
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
