@@ -1,6 +1,7 @@
 //! Regression tests: a failing plan in one file, which is repeated until its failure would have
 //! returned.
 
+mod exact_run;
 mod runs;
 
 use std::path::Path;
@@ -14,11 +15,14 @@ use crate::clusters::abilities;
 use crate::context::Context;
 use crate::evidence::{Policy, REPETITIONS_MAX};
 use crate::failure::{Failure, usage};
+use crate::observer::interrupts::InterruptCounter;
 use crate::parallel::{Pool, refuse_jobs};
-use crate::plan::regression_file::Regression;
-use crate::plan::{batch_flags, read_plan_text, whole_number};
+use crate::plan::regression_file::{Head, Regression};
+use crate::plan::{PreparedTest, batch_flags, read_plan_text, whole_number};
+use crate::run::sim_summary::summarize;
 use crate::run::{FinishedRun, prepare_run};
 use crate::settings::{BatchSettings, FullStatus, Settings};
+use exact_run::{Comparison, Repeated};
 use runs::Runs;
 
 /// Result of a regression test.
@@ -36,6 +40,8 @@ pub struct Retested {
     pub(crate) streak: Streak,
     /// Known findings of those runs.
     pub(crate) known: Vec<ListedFinding>,
+    /// Whether the exact run of a virtual test has ended it. That says nothing about a rate.
+    pub(crate) is_exact: bool,
 }
 
 impl Retested {
@@ -87,7 +93,7 @@ pub(crate) fn continue_regression(
         settings.stop_on_violation || !abilities(&file.plan.settings.cluster).repeats_exactly;
     let single =
         Settings { batch: BatchSettings::default(), stop_on_violation, ..settings.clone() };
-    let (prepared, single) = prepare_run(context, &single)?;
+    let (mut prepared, single) = prepare_run(context, &single)?;
     // A hunt has checked its own flags.
     if earlier.is_none() {
         refuse_jobs(settings, &prepared)?;
@@ -96,30 +102,77 @@ pub(crate) fn continue_regression(
     let pool = Pool::new(settings.batch.jobs, &prepared)?;
     context.say(format!("regression test of {}\n  needs: {}", file.head.failure, file.head.needs));
     let counter = context.count_interrupts()?;
+    let (head, mut runs) = (&file.head, Runs::after(earlier.made, asked.max(earlier.needed)));
+    let Some(Repeated { failed, known, comparison }) =
+        exact_run::repeat(&file, &prepared, &single)?
+    else {
+        return search(head, (asked, earlier), runs, pool, (&prepared, &single), &counter)
+            .map(Some);
+    };
+    let mut retested = if let Some(failed) = failed {
+        ended_by_exact_run(failed, &comparison, (asked, earlier))
+    } else {
+        let why = format!("its exact run did not decide ({comparison}), so");
+        if !counter.is_interrupted() {
+            context.say(format!("  {why} it searches; its plan failed in {}", head.failed));
+        }
+        known.into_iter().for_each(|it| runs.add_known(summarize(it.trial, &it.record)));
+        // The plan's own seed may be that of the exact run.
+        prepared.vary_seed(1);
+        let mut found = search(head, (asked, earlier), runs, pool, (&prepared, &single), &counter)?;
+        found.sentence += &format!("\n  {why} it searched with new seeds");
+        found
+    };
+    retested.document["sentence"] = json!(retested.sentence);
+    retested.document["exact"] = json!(comparison);
+    retested.document["exact"]["decided"] = json!(retested.is_exact);
+    Ok(Some(retested))
+}
+
+fn ended_by_exact_run(
+    (run, line): (FinishedRun, RunLine),
+    comparison: &Comparison,
+    (asked, streak): (u64, Streak),
+) -> Retested {
+    let (status, sentence) = early_end(&line, "its exact run");
+    let sentence = format!("the regression test {sentence} ({comparison})");
+    let document = json!({ "asked": asked, "made": 1, "run": line.run_id, "exit": status.code() });
+    let failed = Some((run, line));
+    Retested { status, failed, sentence, document, streak, known: Vec::new(), is_exact: true }
+}
+
+/// Repeats the plan until it fails, or until enough runs have passed.
+fn search(
+    head: &Head,
+    (asked, earlier): (u64, Streak),
+    mut runs: Runs,
+    pool: Pool<()>,
+    (prepared, single): (&PreparedTest, &Settings),
+    counter: &InterruptCounter,
+) -> Result<Retested, Failure> {
     let needed = asked.max(earlier.needed);
     let left = needed.saturating_sub(earlier.passed).max(1);
-    let (faults, is_scripted) = (file.head.effective_faults, prepared.plan.script.is_some());
+    let (faults, is_scripted) = (head.effective_faults, prepared.plan.script.is_some());
     let policy = |runs| Policy::Regression { runs, faults, is_scripted };
-    let mut runs = Runs::after(earlier.made, needed);
     let missing = |runs: &Runs| {
         let allowed = (2 * needed).saturating_sub(runs.made.wrapping_sub(earlier.made));
         let wanted = left.saturating_sub(runs.evidence.conclusive()).max(1);
         runs.lack(policy(left)).map_or(0, |_| wanted.min(allowed))
     };
-    let failed = runs.perform(pool, (&prepared, &single), &counter, &missing)?;
+    let failed = runs.perform(pool, (prepared, single), counter, &missing)?;
     let made = runs.made;
     let (status, mut sentence) = match (&failed, runs.lack(policy(left))) {
-        (Some((_, line)), _) => early_end(line, made),
+        (Some((_, line)), _) => early_end(line, &format!("run {made}")),
         (None, None) if !runs.known.is_empty() => (Status::Valid, "had only known findings".into()),
         (None, None) if made == 1 => (Status::Valid, "passed: no violation in 1 run".into()),
         (None, None) => (Status::Valid, format!("passed: no violation in {made} runs")),
         _ if counter.is_interrupted() => (Status::Interrupted, "was interrupted".to_owned()),
         (None, Some(lack)) => (Status::Unknown, format!("has no result after {made} runs: {lack}")),
     };
-    if status == Status::Valid && (needed as i64) < file.head.runs {
-        sentence += &format!(", but only {} would show that the failure is gone", file.head.runs);
+    if status == Status::Valid && (needed as i64) < head.runs {
+        sentence += &format!(", but only {} would show that the failure is gone", head.runs);
     }
-    context.known.complete(&mut runs.known, &[]);
+    prepared.context.known.complete(&mut runs.known, &[]);
     sentence.extend(runs.known.iter().map(|it| format!("\n  {}", it.sentence())));
     let sentence = format!("the regression test {sentence}");
     let run = failed.as_ref().map(|(run, _)| &run.trial.run_id);
@@ -127,20 +180,20 @@ pub(crate) fn continue_regression(
     // Passes count for later hunts only if the failure had its conditions.
     let passed = if runs.lack(policy(1)).is_none() { runs.evidence.conclusive() } else { 0 };
     let streak = Streak { made, passed: earlier.passed.saturating_add(passed), needed };
-    Ok(Some(Retested { status, failed, sentence, document, streak, known: runs.known }))
+    Ok(Retested { status, failed, sentence, document, streak, known: runs.known, is_exact: false })
 }
 
-/// Result of a test that the run with this line and number has ended.
-fn early_end(line: &RunLine, number: u64) -> (Status, String) {
+/// Result of a test that the run with this line and name has ended.
+fn early_end(line: &RunLine, run: &str) -> (Status, String) {
     if let Some(apart) = status_apart(line) {
-        return (apart, format!("ended in run {number} without a result"));
+        return (apart, format!("ended in {run} without a result"));
     }
     let status = Status::of_line(line);
     let sentence = match status {
-        Status::Invalid => format!("failed in run {number}"),
-        _ if line.has_violation() => format!("had an unconfirmed violation in run {number}"),
+        Status::Invalid => format!("failed in {run}"),
+        _ if line.has_violation() => format!("had an unconfirmed violation in {run}"),
         _ => {
-            return (Status::of_code(line.exit), format!("ended in run {number} without a result"));
+            return (Status::of_code(line.exit), format!("ended in {run} without a result"));
         }
     };
     (status, sentence)

@@ -2,7 +2,7 @@
 //!
 //! Passes propose smaller candidates, and an oracle simulates them or runs them live. The passes of
 //! `schedule` work with both oracles. Those of `script` also remove single operations, which only a
-//! simulation repeats exactly.
+//! simulation repeats exactly. A virtual `world` has the oracle of live runs, but repeats.
 
 mod budget;
 mod needs;
@@ -16,6 +16,7 @@ mod script;
 mod size;
 #[cfg(test)]
 mod tests;
+mod world;
 
 pub(crate) use needs::needs;
 pub(crate) use regression_file::{is_private, write_regression};
@@ -145,7 +146,8 @@ fn simulated(
             false => context.not_repeated("the small run no longer fails when it is repeated"),
         });
     }
-    Ok(Reduced { run, before: before.to_released().0, effort: oracle.effort, fresh, stopped })
+    let before = before.to_released().0;
+    Ok(Reduced { run, before, effort: oracle.effort, fresh, stopped, world: None })
 }
 
 fn live(
@@ -166,22 +168,38 @@ fn live(
         .find_map(|(it, _)| Some((failure_in(&stored.trial, &record, &it)?, it)))
         .ok_or_else(|| usage(format!("{id} has no such violation"), "see its report"))?;
     context.say(format!("{id} fails: {target}; shrinking"));
-    let mut oracle = LiveRuns::new(context, settings, &prepared, Effort::new(budget, target))?;
+    let mut oracle =
+        LiveRuns::new(context, settings.clone(), &prepared, Effort::new(budget, target))?;
     oracle.keep_course_of(&stored.trial, &record);
+    if prepared.cluster.is_virtual() {
+        let operations = record.history.calls().len();
+        let original = world::Original { stored, plan: original, failed, operations };
+        return world::shrink(context, &settings, oracle, original);
+    }
     let smallest = schedule::shrink_live(&mut oracle, &original, &failed);
     let (run, fatal, effort) = oracle.finish(smallest.as_ref().map(|it| &it.candidate));
     let Some((smallest, run)) = smallest.zip(run) else {
-        let message = format!("{id} did not fail in the same way again in {} runs", effort.runs);
-        let help = "the violation stands, but it is rare; raise --time-limit";
-        let other = fatal.or_else(|| effort.budget.is_interrupted().then(interrupted));
-        return Err(other.unwrap_or_else(|| Failure::new(Status::Unknown, message, help)));
+        return Err(not_failed_again(&id, &effort, fatal));
     };
-    let why = fatal.map_or(effort.budget.why_over(), |failure| {
+    let stopped = Some(why_stopped(context, &effort, fatal)).filter(|_| !smallest.is_complete);
+    let before = original.to_released().0;
+    Ok(Reduced { run, before, effort, fresh: smallest.fresh, stopped, world: None })
+}
+
+/// Error for a shrinking without a failed run. `fatal` has ended its runs.
+fn not_failed_again(id: &str, effort: &Effort, fatal: Option<Failure>) -> Failure {
+    let message = format!("{id} did not fail in the same way again in {} runs", effort.runs);
+    let help = "the violation stands, but it is rare; raise --time-limit";
+    let other = fatal.or_else(|| effort.budget.is_interrupted().then(interrupted));
+    other.unwrap_or_else(|| Failure::new(Status::Unknown, message, help))
+}
+
+/// Reason why steps may have been left untried. Shows the error that has ended the runs.
+fn why_stopped(context: &Context, effort: &Effort, fatal: Option<Failure>) -> &'static str {
+    fatal.map_or(effort.budget.why_over(), |failure| {
         context.observer.failure(&failure);
         "the harness failed"
-    });
-    let stopped = (!smallest.is_complete).then_some(why);
-    Ok(Reduced { run, before: original.to_released().0, effort, fresh: smallest.fresh, stopped })
+    })
 }
 
 fn interrupted() -> Failure {

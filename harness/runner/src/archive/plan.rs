@@ -49,7 +49,8 @@ pub(super) fn write(
         write_regression(context, &finished(&run.trial, record), (1, 1), &path)?;
     }
     let file = Regression::read(&path, &read_plan_text(&path, &Pipes::default())?)?;
-    let Some(Regression { mut head, mut plan }) = file else {
+    // The exact run needs this machine, and unmasked options.
+    let Some(Regression { mut head, mut plan, exact: _ }) = file else {
         let message = format!("{} is no regression test", path.display());
         return Err(usage(message, "restore the file that shrinking wrote, or remove it"));
     };

@@ -6,6 +6,7 @@ use tribunal_reports::known::{ListedFinding, Sighting};
 
 use super::RunningHunt;
 use super::state::now;
+use crate::clusters::VIRTUAL;
 use crate::context::Context;
 use crate::evidence::{pooled_rate, repetitions};
 use crate::regression::{Retested, continue_regression};
@@ -49,7 +50,7 @@ impl RunningHunt<'_> {
             }
         };
         let has_violation = retested.full_status().has_violation;
-        let Retested { status, streak, sentence, failed: example, known, .. } = retested;
+        let Retested { status, streak, sentence, failed: example, known, is_exact, .. } = retested;
         (finding.streak, finding.remark) = (streak, sentence);
         finding.example = example.map(|(_, line)| line);
         // Its test may have shown the finding itself, which is then not gone.
@@ -59,7 +60,10 @@ impl RunningHunt<'_> {
         seen.chain(known).for_each(|it| it.add_to(&mut self.report.listed));
         if has_violation {
             let runs = streak.passed.saturating_add(1);
-            finding.rate = Some((failed.saturating_add(1), tried.saturating_add(runs)));
+            // The exact run fails every night, however rare the failure is after a change.
+            if !is_exact {
+                finding.rate = Some((failed.saturating_add(1), tried.saturating_add(runs)));
+            }
             (finding.streak, finding.last_failed) = (Streak::default(), now());
         }
         match status {
@@ -83,6 +87,8 @@ impl RunningHunt<'_> {
         let Settings { system, maelstrom, sites, mut options, .. } = self.planned.fixed.clone();
         // Files of live runs lack private options. A shrunk simulation must stay as it is.
         options.retain(|_| !self.planned.abilities().repeats_exactly);
+        // An exact run needs the keys that shrinking has left.
+        options.retain(|it| self.planned.cluster != VIRTUAL || !it.starts_with("keys="));
         let plan = Some(finding.regression.clone());
         let mut settings =
             Settings { system, maelstrom, sites, options, plan, ..Settings::default() };

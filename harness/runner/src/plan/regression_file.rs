@@ -1,12 +1,15 @@
 //! File of a regression test: a plan, and the runs that it needs.
 
+mod exact_run;
 mod layout;
+
+pub(crate) use exact_run::{ExactFacts, ExactRun, Pacing};
 
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tribunal_history::{RunPlan, TestFile};
+use tribunal_history::{Digest, RunPlan, TestFile, WorldTiming};
 
 use crate::failure::{Failure, usage};
 use crate::released::schedule_file::WrittenSchedule;
@@ -18,6 +21,8 @@ pub(crate) const VERSION: u32 = 1;
 pub(crate) struct Regression {
     pub(crate) head: Head,
     pub(crate) plan: RunPlan,
+    /// `None` unless a virtual run failed.
+    pub(crate) exact: Option<ExactRun>,
 }
 
 /// Fields besides the plan.
@@ -35,11 +40,42 @@ pub(crate) struct Head {
     pub(crate) options_to_give: Vec<String>,
 }
 
+/// Text of a file without an exact run.
 pub(crate) fn text_of(head: &Head, plan: &RunPlan) -> serde_json::Result<String> {
+    Ok(with_plan(head, plan)? + "\n")
+}
+
+pub(crate) fn text_with_exact_run(
+    head: &Head,
+    plan: &RunPlan,
+    mut exact: ExactRun,
+) -> serde_json::Result<String> {
+    exact.facts.belongs_to = digest_of(plan);
+    let exact = with_plan(&exact.facts, &exact.plan)?.replace('\n', "\n  ");
+    Ok(with_field(&with_plan(head, plan)?, "exact", &exact) + "\n")
+}
+
+/// Digest of all that a file holds of a plan.
+pub(crate) fn digest_of(plan: &RunPlan) -> Digest {
+    Digest::of(value_of(plan).unwrap_or_default().to_string().as_bytes())
+}
+
+fn with_plan(fields: &impl Serialize, plan: &RunPlan) -> serde_json::Result<String> {
+    let plan = layout::readable(value_of(plan)?);
+    Ok(with_field(&serde_json::to_string_pretty(fields)?, "plan", &plan))
+}
+
+fn with_field(object: &str, name: &str, value: &str) -> String {
+    format!("{},\n  \"{name}\": {value}\n}}", object.trim_end_matches("\n}"))
+}
+
+fn value_of(plan: &RunPlan) -> serde_json::Result<Value> {
     let mut value = serde_json::to_value(&plan.settings)?;
     value["schedule"] = serde_json::to_value(WrittenSchedule::of(plan))?;
-    let head = serde_json::to_string_pretty(head)?;
-    Ok(format!("{},\n  \"plan\": {}\n}}\n", head.trim_end_matches("\n}"), layout::readable(value)))
+    if plan.timing != WorldTiming::default() {
+        value["timing"] = serde_json::to_value(&plan.timing)?;
+    }
+    Ok(value)
 }
 
 impl Regression {
@@ -73,10 +109,24 @@ fn parse(text: &str) -> Result<Regression, String> {
             "its format is version {version}, this program reads version {VERSION}"
         ));
     }
-    let plan = file.as_object_mut().and_then(|fields| fields.remove("plan"));
-    let mut plan = plan.ok_or("missing field `plan`")?;
-    layout::read_times(&mut plan)?;
+    let plan = take_plan(&mut file)?;
+    let exact = take(&mut file, "exact").map(|mut exact| {
+        let plan = take_plan(&mut exact)?;
+        Ok(ExactRun { plan, facts: ExactFacts::deserialize(exact).map_err(|it| it.to_string())? })
+    });
+    let exact = exact.transpose().map_err(|why: String| format!("exact: {why}"))?;
     let head = Head::deserialize(file).map_err(|error| error.to_string())?;
+    Ok(Regression { head, plan, exact })
+}
+
+fn take(object: &mut Value, name: &str) -> Option<Value> {
+    object.as_object_mut()?.remove(name)
+}
+
+fn take_plan(object: &mut Value) -> Result<RunPlan, String> {
+    let mut plan = take(object, "plan").ok_or("missing field `plan`")?;
+    layout::read_times(&mut plan)?;
+    let timing = take(&mut plan, "timing").map(WorldTiming::deserialize).transpose();
     let schedule = WrittenSchedule::deserialize(&plan["schedule"])
         .map_err(|error| format!("schedule: {error}"))?;
     if let Some(faults) = plan.pointer_mut("/schedule/faults") {
@@ -87,5 +137,6 @@ fn parse(text: &str) -> Result<Regression, String> {
     let settings = plan_of(plan.to_string().as_bytes()).map_err(|it| invalid(&it.reason))?;
     let mut plan = RunPlan::from_released(settings, TestFile::default());
     plan.faults = schedule.faults().map_err(|why| invalid(&why))?;
-    Ok(Regression { head, plan })
+    plan.timing = timing.map_err(|error| format!("timing: {error}"))?.unwrap_or_default();
+    Ok(plan)
 }

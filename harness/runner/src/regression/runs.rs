@@ -15,7 +15,7 @@ use crate::parallel::Pool;
 use crate::plan::PreparedTest;
 use crate::run::known::{apart_from_known, unsearched};
 use crate::run::sim_summary::summarize;
-use crate::run::{FinishedRun, attempt_with, repeat_simulation, run_log};
+use crate::run::{FinishedRun, SimSummary, attempt_with, repeat_simulation, run_log};
 use crate::settings::Settings;
 use crate::store::discard;
 
@@ -33,7 +33,7 @@ pub(super) struct Runs {
 }
 
 /// Whether a run with this status ends its test.
-fn ends_test(status: Status, trial: &Trial) -> bool {
+pub(super) fn ends_test(status: Status, trial: &Trial) -> bool {
     let apart = apart_from_known(trial);
     let trial = apart.as_ref().unwrap_or(trial);
     !matches!(status, Status::Valid | Status::Unknown | Status::Interrupted)
@@ -135,6 +135,10 @@ impl Runs {
             self.doubt = doubt;
         }
         self.evidence.add(&summary);
+        self.add_known(summary);
+    }
+
+    pub(super) fn add_known(&mut self, summary: SimSummary) {
         summary
             .sightings
             .into_iter()

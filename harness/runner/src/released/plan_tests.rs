@@ -54,7 +54,7 @@ fn the_files_of_a_hunt_are_written_as_they_were_read() {
     }
     let path = hunt.join("regressions/invariants-election-safety-19825484.json");
     let text = std::fs::read_to_string(&path).unwrap();
-    let Regression { head, plan } = Regression::read(&path, &text).unwrap().unwrap();
+    let Regression { head, plan, .. } = Regression::read(&path, &text).unwrap().unwrap();
     assert_eq!(text_of(&head, &plan).unwrap(), text);
 }
 

@@ -1,7 +1,7 @@
 //! The faults of a failed run in words.
 
 use tribunal_history::{
-    Action, Direction, Effect, FaultRecord, FaultSpec, Link, Nanos, PartitionShape, Place,
+    Action, Direction, Effect, FaultRecord, FaultSpec, Hold, Link, Nanos, PartitionShape, Place,
     PlannedKind, Targets,
 };
 
@@ -17,6 +17,20 @@ const LINKS_MAX: usize = 4;
 
 /// A sentence such as `a pause of the leader for 7 s, then a cut of n2 for 500 ms`.
 pub(crate) fn needs(run: &FinishedRun) -> String {
+    let faults = needed_faults(run);
+    match run.record.test().timing.holds.as_slice() {
+        [] => faults,
+        [hold] => format!("{faults}, with {}", hold_phrase(hold)),
+        holds => format!("{faults}, with {} holds of threads", holds.len()),
+    }
+}
+
+fn hold_phrase(Hold { node, call, side, duration, .. }: &Hold) -> String {
+    let node = node.map(|it| format!(" of {it}")).unwrap_or_default();
+    format!("a thread{node} held for {} {side} a {call}", brief(*duration))
+}
+
+fn needed_faults(run: &FinishedRun) -> String {
     let faults = FailedRun::new(None, &run.record, &run.trial.phases).faults;
     let (mut sentence, mut healed) = (String::new(), None);
     for (start, fault) in faults.iter().take(SENTENCE_FAULTS_MAX) {
@@ -35,15 +49,18 @@ pub(crate) fn needs(run: &FinishedRun) -> String {
     }
 }
 
-/// A line for each installed fault, with its start.
+/// A line for each installed fault and each hold, with its start.
 pub(super) fn schedule_lines(run: &FinishedRun) -> Vec<String> {
-    let faults = FailedRun::new(None, &run.record, &run.trial.phases).faults;
+    let FailedRun { faults, load, .. } = FailedRun::new(None, &run.record, &run.trial.phases);
+    let holds = run.record.test().timing.holds.iter().take(LISTED_FAULTS_MAX);
+    let holds =
+        holds.map(|it| format!("  at {:>7}   {}", brief(it.at.since(load)), hold_phrase(it)));
     let line = |(start, fault): &(Nanos, FaultRecord)| {
         format!("  at {:>7}   fault {}: {}", brief(*start), fault.planned.id, phrase(fault, run))
     };
     let more = faults.len().saturating_sub(LISTED_FAULTS_MAX);
     let more = (more > 0).then(|| format!("  and {more} more in schedule.json"));
-    faults.iter().take(LISTED_FAULTS_MAX).map(line).chain(more).collect()
+    faults.iter().take(LISTED_FAULTS_MAX).map(line).chain(more).chain(holds).collect()
 }
 
 fn phrase(fault: &FaultRecord, run: &FinishedRun) -> String {

@@ -19,7 +19,7 @@ use crate::run::FailureKind;
 /// Ticket of a run that has ended, with `None` unless it failed in the same way.
 pub(super) type Answer = (u64, Option<FailedRun>);
 
-/// Performs live candidates, several at a time.
+/// Performs candidates with real programs, several at a time.
 pub(super) trait Oracle {
     /// Whether another run may start now. Always true if none is awaited.
     fn has_room(&mut self) -> bool;
@@ -48,6 +48,8 @@ pub(super) struct Stopped;
 /// Times and targets of a run that failed.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FailedRun {
+    /// Start of the load in the history.
+    pub(super) load: Nanos,
     /// Time of the failure since the start of the load.
     pub(super) at: Option<Nanos>,
     /// Installed faults, each with its start since the start of the load, in this order.
@@ -70,7 +72,7 @@ impl FailedRun {
             let Some(start) = fault.installed.map(|at| at.since(load)) else { continue };
             faults.insert(faults.partition_point(|it| it.0 <= start), (start, fault.clone()));
         }
-        FailedRun { at, faults, ..FailedRun::default() }
+        FailedRun { load, at, faults, ..FailedRun::default() }
     }
 
     /// As [`FailedRun::new`], with the times and the nodes of a violation.

@@ -4,17 +4,23 @@ use std::path::Path;
 
 use tribunal_history::{RunPlan, Status};
 
-use crate::clusters::abilities;
+use super::oracle::FailedRun;
+use super::schedule::Around;
+use crate::clusters::{VIRTUAL, abilities};
 use crate::context::Context;
 use crate::evidence::repetitions;
 use crate::failure::Failure;
 use crate::plan::fix_faults;
-use crate::plan::regression_file::{Head, VERSION, text_of};
+use crate::plan::regression_file::{Head, Regression, VERSION, text_of, text_with_exact_run};
+use crate::run::world::WorldFile;
 use crate::run::{FinishedRun, timed_failures};
 use crate::shrink::needs;
+use crate::store::find_folder;
 use crate::suggestions::{site_flags, system_flag};
 use crate::text::quoted;
 
+/// Name of the regression test in the folder of a shrunk run.
+pub(super) const REGRESSION_FILE: &str = "regression.json";
 /// Smallest number of runs in a new file.
 const LIVE_RUNS_MIN: u64 = 3;
 const SIMULATED_RUNS_MIN: u64 = 10;
@@ -29,11 +35,41 @@ const SECRET_WORDS: [&str; 5] = ["passw", "secret", "token", "credential", "api-
 pub(crate) fn write_regression(
     context: &Context,
     run: &FinishedRun,
+    rate: (u64, u64),
+    path: &Path,
+) -> Result<String, Failure> {
+    let around = (run.trial.plan.cluster == VIRTUAL).then(|| {
+        let failed = FailedRun::new(None, &run.record, &run.trial.phases);
+        measured_plan(context, run).unwrap_or_else(|| Around::of(&plan_of(run), &failed))
+    });
+    write_around(context, run, around, rate, path)
+}
+
+fn plan_of(run: &FinishedRun) -> RunPlan {
+    RunPlan::from_released(run.trial.plan.clone(), run.record.test().clone())
+}
+
+/// The plan whose rate was measured, if the run is a result of shrinking.
+fn measured_plan(context: &Context, run: &FinishedRun) -> Option<Around> {
+    let text = find_folder(&context.store, &run.trial.run_id).ok()?.read_bytes(REGRESSION_FILE);
+    let file =
+        Regression::read(REGRESSION_FILE.as_ref(), str::from_utf8(&text.ok()?).ok()?).ok()??;
+    Some(Around { plan: file.plan, effective_faults: file.head.effective_faults })
+}
+
+/// As [`write_regression`], where the rate may belong to another plan than that of the run.
+pub(super) fn write_around(
+    context: &Context,
+    run: &FinishedRun,
+    around: Option<Around>,
     (failed, tried): (u64, u64),
     path: &Path,
 ) -> Result<String, Failure> {
     let FinishedRun { trial, record, .. } = run;
-    let mut plan = RunPlan::from_released(trial.plan.clone(), record.test().clone());
+    let Around { mut plan, effective_faults } = around.unwrap_or_else(|| Around {
+        plan: plan_of(run),
+        effective_faults: record.faults.iter().filter(|fault| fault.is_effective()).count(),
+    });
     fix_faults(&mut plan);
     // Otherwise a violation that the claim allows would not fail the test.
     plan.settings.strict_claim |= trial.forbidden_violations().next().is_none();
@@ -56,10 +92,19 @@ pub(crate) fn write_regression(
         needs: needs(run),
         failed: format!("{failed} of {tried} runs"),
         runs: repetitions((failed, tried)).max(least) as i64,
-        effective_faults: record.faults.iter().filter(|fault| fault.is_effective()).count(),
+        effective_faults,
         options_to_give,
     };
-    let written = text_of(&head, &plan).map_err(std::io::Error::from).and_then(|text| {
+    let text = match WorldFile::of_run(context, &trial.run_id) {
+        Some(file) => {
+            let mut exact = file.exact_run(&head.options_to_give);
+            fix_faults(&mut exact.plan);
+            exact.plan.settings.strict_claim = plan.settings.strict_claim;
+            text_with_exact_run(&head, &plan, exact)
+        }
+        None => text_of(&head, &plan),
+    };
+    let written = text.map_err(std::io::Error::from).and_then(|text| {
         path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
         std::fs::write(path, text)
     });

@@ -1,13 +1,16 @@
 //! Stores and describes the small run.
 
-use tribunal_history::{Plan, RunLine, ShrinkSummary, Status};
+use tribunal_history::{GateKind, Plan, RunLine, ShrinkSummary, Status, WorldTiming};
 use tribunal_reports::rate_words;
 
 use super::needs::{needs, schedule_lines};
 use super::oracle::{Count, Effort};
-use super::{size, write_regression};
+use super::regression_file::{REGRESSION_FILE, write_around};
+use super::schedule::Around;
+use super::size;
 use crate::clusters::abilities;
 use crate::context::Context;
+use crate::evidence::pooled_rate;
 use crate::failure::Failure;
 use crate::plan::with_absolute_paths;
 use crate::run::{FinishedRun, run_log};
@@ -16,8 +19,6 @@ use crate::store::find_folder;
 
 /// Largest number of other kinds of failure that the result lists.
 const OTHERS_MAX: usize = 5;
-/// Name of the regression test in the folder of a shrunk run.
-const REGRESSION_FILE: &str = "regression.json";
 
 /// Result of shrinking: a new run.
 #[non_exhaustive]
@@ -49,6 +50,18 @@ pub(super) struct Reduced {
     pub(super) fresh: Count,
     /// Reason why steps were left untried.
     pub(super) stopped: Option<&'static str>,
+    pub(super) world: Option<InWorld>,
+}
+
+/// Further results of shrinking in virtual worlds.
+pub(super) struct InWorld {
+    /// Plan of the fresh runs.
+    pub(super) around: Around,
+    /// Operations and timing of the original.
+    pub(super) operations: usize,
+    pub(super) timing: WorldTiming,
+    /// Whether a repetition of the small run did not fail.
+    pub(super) has_passed: bool,
 }
 
 impl Reduced {
@@ -70,7 +83,7 @@ impl Reduced {
             needs: Some(needs.clone()),
             rate: Some(rate),
         });
-        let Reduced { run, effort, mut fresh, .. } = self;
+        let Reduced { run, effort, mut fresh, world, .. } = self;
         if abilities(&run.trial.plan.cluster).repeats_exactly {
             fresh.add(true);
         }
@@ -81,7 +94,12 @@ impl Reduced {
                 |error| Failure::new(Status::Harness, error.to_string(), "free disk space"),
             )?;
             let path = folder.path().join(REGRESSION_FILE);
-            let command = write_regression(context, &run, (failed, tried), &path)?;
+            // One lucky try among all those of the search may have chosen a virtual plan.
+            let rate = match world {
+                Some(_) => pooled_rate(effort.runs.saturating_sub(tried), (failed, tried)),
+                None => (failed, tried),
+            };
+            let command = write_around(context, &run, world.map(|it| it.around), rate, &path)?;
             lines.push(format!("  test:  {command}"));
         }
         // Log a command with `--plan`, because the seed alone would give a different run.
@@ -94,6 +112,9 @@ impl Reduced {
 
     fn rate(&self) -> String {
         let Count { failed, tried } = self.fresh;
+        if let Some(world) = &self.world {
+            return self.rate_in(world);
+        }
         match (abilities(&self.run.trial.plan.cluster).repeats_exactly, tried) {
             (true, 0) => "always with its seed".to_owned(),
             (true, _) => format!("always with its seed, and with {failed} of {tried} other seeds"),
@@ -104,6 +125,37 @@ impl Reduced {
         }
     }
 
+    fn rate_in(&self, world: &InWorld) -> String {
+        let repeats = self.run.trial.health_row(GateKind::RepeatsExactly).and_then(|it| it.passed);
+        let own = match repeats {
+            _ if world.has_passed => "once, but not when it was repeated",
+            Some(true) => "always with these programs",
+            Some(false) => "twice, but it does not repeat exactly",
+            None => "at least once, but no second run has checked that it repeats",
+        };
+        let (Count { failed, tried }, plan) = (self.fresh, &world.around.plan);
+        if tried == 0 {
+            return format!("{own}; no time was left to try other seeds");
+        }
+        let (faults, Plan { concurrency, time_limit, .. }) = (plan.faults.len(), &plan.settings);
+        format!(
+            "{own}; with {failed} of {tried} new seeds at faults {faults}, clients {concurrency}, \
+             load {time_limit}"
+        )
+    }
+
+    /// Sizes that only a virtual run has for certain.
+    fn change_in(&self, world: &InWorld) -> String {
+        let (record, timing) = (&self.run.record, &self.run.record.test().timing);
+        let figures = [
+            ("operations", world.operations, record.history.calls().len()),
+            ("holds", world.timing.holds.len(), timing.holds.len()),
+            ("branches", world.timing.branches.len(), timing.branches.len()),
+        ];
+        let shown = figures.into_iter().filter(|(_, before, after)| before + after > 0);
+        shown.map(|(name, before, after)| format!("   {name} {before} → {after}")).collect()
+    }
+
     fn stop_remark(&self) -> String {
         self.stopped.map(|why| format!("; {why}, so a smaller run may exist")).unwrap_or_default()
     }
@@ -112,9 +164,10 @@ impl Reduced {
         let Effort { budget, target, runs, others } = &self.effort;
         let noun =
             if abilities(&self.before.cluster).repeats_exactly { "candidates" } else { "runs" };
+        let more = self.world.as_ref().map(|it| self.change_in(it)).unwrap_or_default();
         let mut lines = vec![
             format!("shrunk {target}"),
-            format!("  {}", size::change(&self.before, &self.run.trial.plan)),
+            format!("  {}{more}", size::change(&self.before, &self.run.trial.plan)),
             format!("  {runs} {noun} in {}{}", budget.took(), self.stop_remark()),
         ];
         for (other, count) in others.iter().take(OTHERS_MAX) {
@@ -139,6 +192,9 @@ impl Reduced {
             changed.push(("concurrency", plan.concurrency.to_string()));
             changed.push(("nemesis", plan.nemesis.clone()));
             changed.extend(plan.options.get("keys").map(|keys| ("option keys", keys.clone())));
+        }
+        if plan.rate != self.before.rate {
+            changed.push(("rate", plan.rate.to_string()));
         }
         self.run.trial.set_shrunk(summary, changed);
     }

@@ -7,8 +7,16 @@ use serde_json::Value;
 use crate::settings::parse_time_with_unit;
 
 /// Fields whose numbers are nanoseconds.
-const TIMES: [&str; 7] =
-    ["at", "time", "lasts", "delay", "time_limit", "operation_timeout", "recovery_limit"];
+const TIMES: [&str; 8] = [
+    "at",
+    "time",
+    "lasts",
+    "delay",
+    "duration",
+    "time_limit",
+    "operation_timeout",
+    "recovery_limit",
+];
 /// Fields within which the user chooses the names.
 const FREE: [&str; 3] = ["options", "operation", "mix"];
 /// Length up to which a value stays in one line.

@@ -1,4 +1,4 @@
-//! Oracle that runs candidates on a live cluster.
+//! Oracle that runs candidates on a live cluster, or in virtual worlds.
 
 use tribunal_engine::RunFolder;
 use tribunal_history::{Nanos, Record, RunPlan, Status, Trial, Verdict};
@@ -35,8 +35,7 @@ pub(in crate::shrink) struct LiveRuns<'a> {
     fatal: Option<Failure>,
     /// The last failed run of each candidate. One of them becomes the result.
     examples: Vec<(RunPlan, FinishedRun)>,
-    /// Candidate of each run in a virtual world, where another try needs another seed.
-    tried: Vec<RunPlan>,
+    is_virtual: bool,
     failed: u64,
     must_last: bool,
     /// The store's `latest` before the first run.
@@ -88,7 +87,10 @@ impl<'a> LiveRuns<'a> {
         let pool = Pool::new(settings.batch.jobs, original)?;
         // The whole folder of a passed run is removed, so its data needs no note.
         let keep_data = Some("all".to_owned());
-        let settings = Settings { stop_on_violation: true, keep_data, ..settings };
+        let is_virtual = original.cluster.is_virtual();
+        // A virtual try must begin as the original did.
+        let stop_on_violation = !is_virtual || original.stop_on_violation;
+        let settings = Settings { stop_on_violation, keep_data, ..settings };
         let latest = RunFolder::find(&context.store, "latest").ok();
         Ok(LiveRuns {
             context,
@@ -99,7 +101,7 @@ impl<'a> LiveRuns<'a> {
             effort,
             fatal: None,
             examples: Vec::new(),
-            tried: Vec::new(),
+            is_virtual,
             failed: 0,
             must_last: false,
             latest,
@@ -152,7 +154,7 @@ impl<'a> LiveRuns<'a> {
                 self.announce(candidate, &format!("fails in another way: {other}"));
                 *self.effort.others.entry(other).or_default() += 1;
                 // Otherwise that failure could end every load before the wanted one.
-                self.settings.stop_on_violation = false;
+                self.settings.stop_on_violation &= self.is_virtual;
             }
             (Status::Valid | Status::Unknown, _) => self.announce(candidate, "does not fail"),
             (status, _) => {
@@ -184,11 +186,7 @@ impl Oracle for LiveRuns<'_> {
         // Claim, proxies and disks depend on the faults, so each candidate is prepared by itself.
         match prepare_from(&self.settings, Some(candidate.clone()), self.context) {
             Ok(mut prepared) => {
-                if prepared.cluster.is_virtual() {
-                    let tries = self.tried.iter().filter(|it| *it == candidate).count();
-                    prepared.vary_seed(tries as u64);
-                    self.tried.push(candidate.clone());
-                }
+                prepared.is_try = true;
                 let position = BatchPosition { number: ticket, of: ticket, failed: self.failed };
                 let settings = self.settings.clone();
                 let perform = move |prepared| reproduce(prepared, Some(position), &settings);
@@ -220,6 +218,10 @@ impl Oracle for LiveRuns<'_> {
                 self.errors += 1;
                 if self.effort.budget.is_over() {
                     return Err(Stopped);
+                }
+                // The same world would break again.
+                if self.is_virtual {
+                    return Ok(Some((ticket, None)));
                 }
                 self.start(ticket, &candidate);
             }

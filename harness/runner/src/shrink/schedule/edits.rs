@@ -147,7 +147,14 @@ pub(super) fn end_soon_after(plan: &mut RunPlan, time: Nanos, failed: &FailedRun
 /// Ends the load, and the faults that are then in force, a [`GAP`] after this time.
 pub(super) fn end_after(plan: &mut RunPlan, time: Nanos) {
     let end = rounded_up(time + GAP);
-    if end + SAVING_MIN > plan.settings.time_limit || plan.settings.script.is_some() {
+    if end + SAVING_MIN <= plan.settings.time_limit {
+        end_at(plan, end);
+    }
+}
+
+/// Ends the load, and the faults that are then in force, at this time at the latest.
+pub(super) fn end_at(plan: &mut RunPlan, end: Nanos) {
+    if end >= plan.settings.time_limit || plan.settings.script.is_some() {
         return;
     }
     plan.settings.time_limit = end;

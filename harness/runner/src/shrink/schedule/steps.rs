@@ -88,7 +88,7 @@ pub(super) fn joined(
 }
 
 /// The order is fixed, so that equal removals are equal steps.
-fn without(ids: impl IntoIterator<Item = FaultId>) -> ScheduleStep {
+pub(super) fn without(ids: impl IntoIterator<Item = FaultId>) -> ScheduleStep {
     let mut ids = Vec::from_iter(ids);
     ids.sort_unstable();
     ScheduleStep::Without(ids)

@@ -1,5 +1,7 @@
 //! The passes against a seeded oracle whose rates are known.
 
+mod worlds;
+
 use tribunal_history::{
     Action, At, Fault, FaultId, FaultKind, FaultRecord, FaultSpec, Nanos, NodeId, Place,
     PlannedKind, Random, Role, Roles, RunPlan, Seed, Targets, Trigger,
