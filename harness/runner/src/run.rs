@@ -67,6 +67,7 @@ pub fn prepare_run(
 /// If a setting is invalid, or the run cannot start.
 pub fn run(context: &Context, settings: &Settings) -> Result<(FinishedRun, RunLine), Failure> {
     let (prepared, settings) = prepare_run(context, settings)?;
+    let prepared = world::begin_as_stored(&prepared, &settings).unwrap_or(prepared);
     let done = attempt_with(prepared, None, &settings)?;
     let line = run_log::append_run(context, &settings, &done);
     Ok((done, line))

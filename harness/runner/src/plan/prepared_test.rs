@@ -65,6 +65,8 @@ pub struct PreparedTest {
     pub(crate) is_blind: bool,
     /// Whether the checkers give up early, because thousands of other runs could use the time.
     pub(crate) is_checked_briefly: bool,
+    /// Whether a violation in a virtual world gets no second run, because it is one of many tries.
+    pub(crate) is_try: bool,
     /// Whether a stale read is a known finding of the system.
     pub(crate) knows_stale_reads: bool,
 }

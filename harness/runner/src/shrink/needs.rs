@@ -1,8 +1,8 @@
 //! The faults of a failed run in words.
 
 use tribunal_history::{
-    Action, Direction, Effect, FaultRecord, FaultSpec, Hold, Link, Nanos, PartitionShape, Place,
-    PlannedKind, Targets,
+    Action, Direction, Effect, FaultRecord, FaultSpec, Hold, Link, Nanos, PartitionShape, Phase,
+    Place, PlannedKind, Targets,
 };
 
 use super::oracle::FailedRun;
@@ -18,11 +18,18 @@ const LINKS_MAX: usize = 4;
 /// A sentence such as `a pause of the leader for 7 s, then a cut of n2 for 500 ms`.
 pub(crate) fn needs(run: &FinishedRun) -> String {
     let faults = needed_faults(run);
-    match run.record.test().timing.holds.as_slice() {
+    match due_holds(run).as_slice() {
         [] => faults,
         [hold] => format!("{faults}, with {}", hold_phrase(hold)),
         holds => format!("{faults}, with {} holds of threads", holds.len()),
     }
+}
+
+/// Holds whose time came before the end of the load.
+fn due_holds(run: &FinishedRun) -> Vec<Hold> {
+    let load = run.trial.phases.iter().find(|span| span.phase == Phase::Load);
+    let end = load.and_then(|span| span.ended).unwrap_or(Nanos::MAX);
+    run.record.test().timing.holds.iter().filter(|it| it.at < end).copied().collect()
 }
 
 fn hold_phrase(Hold { node, call, side, duration, .. }: &Hold) -> String {
@@ -52,9 +59,9 @@ fn needed_faults(run: &FinishedRun) -> String {
 /// A line for each installed fault and each hold, with its start.
 pub(super) fn schedule_lines(run: &FinishedRun) -> Vec<String> {
     let FailedRun { faults, load, .. } = FailedRun::new(None, &run.record, &run.trial.phases);
-    let holds = run.record.test().timing.holds.iter().take(LISTED_FAULTS_MAX);
+    let holds = due_holds(run).into_iter().take(LISTED_FAULTS_MAX);
     let holds =
-        holds.map(|it| format!("  at {:>7}   {}", brief(it.at.since(load)), hold_phrase(it)));
+        holds.map(|it| format!("  at {:>7}   {}", brief(it.at.since(load)), hold_phrase(&it)));
     let line = |(start, fault): &(Nanos, FaultRecord)| {
         format!("  at {:>7}   fault {}: {}", brief(*start), fault.planned.id, phrase(fault, run))
     };

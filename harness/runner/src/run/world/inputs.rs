@@ -18,12 +18,12 @@ use crate::settings::Settings;
 /// writes into it the faults that it has fitted or added.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Inputs {
-    plan: Plan,
-    fitting: Fitting,
+    pub(super) plan: Plan,
+    pub(super) fitting: Fitting,
     pub(super) patience: Patience,
-    leaders: Vec<(Nanos, NodeId)>,
+    pub(super) leaders: Vec<(Nanos, NodeId)>,
     timetable: Option<Timetable>,
-    stop_on_violation: bool,
+    pub(super) stop_on_violation: bool,
     compresses: bool,
     is_blind: bool,
     knows_stale_reads: bool,

@@ -64,9 +64,11 @@ pub(super) fn last_steps(plan: &RunPlan, _: &FailedRun) -> Vec<WorldStep> {
     parts(&times).map(WorldStep::WithoutBranches).chain([WorldStep::TightEnd]).collect()
 }
 
-/// All items together, and then each alone, the last first.
+/// All items together, then halves, quarters and so on, the last first.
 fn parts<T: Copy>(items: &[T]) -> impl Iterator<Item = Vec<T>> {
-    std::iter::once(items.to_vec()).chain(items.iter().rev().map(|it| vec![*it]))
+    let halved = |size: &usize| (*size > 1).then(|| size.div_ceil(2));
+    let sizes = std::iter::successors(Some(items.len().max(1)), halved);
+    sizes.flat_map(|size| items.rchunks(size).map(<[T]>::to_vec))
 }
 
 impl WorldStep {
