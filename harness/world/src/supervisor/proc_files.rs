@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::Read;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nix::unistd::Pid;
@@ -54,11 +54,24 @@ impl Activity {
 /// Path by which the supervisor reaches the file that a thread names in a call like `openat`.
 pub(super) fn path_at(id: Pid, folder: i32, text_at: u64) -> nix::Result<PathBuf> {
     let path = if text_at == 0 { PathBuf::new() } else { Memory(id).path(text_at)? };
+    if let Some(descriptor) = own_descriptor(&path) {
+        return Ok(PathBuf::from(format!("/proc/{id}/fd")).join(descriptor));
+    }
     let base = PathBuf::from(match folder {
         libc::AT_FDCWD => format!("/proc/{id}/cwd"),
         _ => format!("/proc/{id}/fd/{folder}"),
     });
     Ok(if path.as_os_str().is_empty() { base } else { base.join(path) })
+}
+
+/// Number in a path such as `/dev/fd/3`, which would otherwise name a descriptor of the supervisor.
+fn own_descriptor(path: &Path) -> Option<&Path> {
+    match path.to_str()? {
+        "/dev/stdin" => Some(Path::new("0")),
+        "/dev/stdout" => Some(Path::new("1")),
+        "/dev/stderr" => Some(Path::new("2")),
+        _ => ["/dev/fd", "/proc/self/fd"].iter().find_map(|it| path.strip_prefix(it).ok()),
+    }
 }
 
 /// Device, inode and offset of an address, if it lies in shared memory.
