@@ -3,7 +3,7 @@
 
 mod inevitable;
 mod live;
-pub(crate) mod live_plan;
+mod live_plan;
 pub(crate) mod look;
 mod rate;
 mod reproduce;

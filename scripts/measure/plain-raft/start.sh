@@ -5,7 +5,7 @@ set -eu
 bugs=${BUG:+\"$BUG\"}
 
 # The node logs its marks at the level INFO. Of that level, only the changes of role stay.
-exec 2> >(exec stdbuf -oL sed -e 's/INFO role role=/became /' -e '/ INFO /d' >&2)
+exec 2> >(LC_ALL=C exec stdbuf -oL sed -e 's/INFO role role=/became /' -e '/ INFO /d' >&2)
 exec tribunal node --config /dev/stdin <<END
 {
   "node": "$NODE", "core": "raft", "cluster": "plain", "data": "$DATA", "peers": [$PEERS],

@@ -9,9 +9,8 @@ use super::RunningHunt;
 use super::round::QUIET;
 use crate::failure::Failure;
 use crate::parallel::Pool;
-use crate::replay::ReplaySettings;
-use crate::replay::live_plan::plan_for_cluster;
-use crate::run::{FailureKind, FinishedRun, attempt, run_log, timed_failures};
+use crate::plan::prepare_from;
+use crate::run::{FailureKind, FinishedRun, reproduce, run_log, timed_failures};
 use crate::settings::Settings;
 use crate::store::stored::StoredRun;
 use crate::store::{discard, find_run};
@@ -40,15 +39,20 @@ impl RunningHunt<'_> {
         self.context.say(format!("trying it in real time, on cluster {}: {kind}", tries.cluster));
         let (folder, trial) = find_run(&self.context.store, id)?;
         let Settings { system, maelstrom, .. } = self.planned.fixed.clone();
-        let settings = ReplaySettings { system, maelstrom, ..ReplaySettings::default() };
-        let stored = StoredRun { folder, trial };
-        let (test, _) = plan_for_cluster(self.context, &settings, &stored, &tries.cluster)?;
+        let settings =
+            Settings { system, maelstrom, stop_on_violation: true, ..Settings::default() };
+        let mut plan = StoredRun { folder, trial }.run_plan(None)?;
+        plan.settings.cluster.clone_from(&tries.cluster);
+        let test = prepare_from(&settings, Some(plan), self.context)?;
         let (mut pool, mut started) = (Pool::new(self.planned.live_jobs, &test)?, 0);
         loop {
             let is_wanted = started < self.planned.live_runs && !self.interrupts.is_interrupted();
             if is_wanted && pool.has_room() {
                 started += 1;
-                pool.start((), test.clone(), |test| attempt(test, QUIET));
+                let mut settings = self.planned.fixed.clone();
+                // The whole folder of a passed run is removed.
+                settings.batch.runs = Some(1);
+                pool.start((), test.clone(), move |test| reproduce(test, QUIET, &settings));
             } else if pool.is_idle() {
                 return Ok(());
             } else if let Some(ended) = pool.wait() {

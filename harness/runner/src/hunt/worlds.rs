@@ -6,17 +6,19 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use tribunal_history::Status;
+use tribunal_history::{GateKind, Status};
 
 use super::RunningHunt;
 use super::live::Proposed;
-use super::round::Tried;
+use super::round::{QUIET, Tried};
 use super::turns::{Turn, Turns};
 use crate::failure::Failure;
 use crate::observer::interrupts::InterruptCounter;
 use crate::parallel::{Ended, Pool};
-use crate::run::FinishedRun;
+use crate::plan::PreparedTest;
 use crate::run::world::WorldFile;
+use crate::run::{FinishedRun, attempt_with};
+use crate::store::discard;
 
 /// Number of runs that are proposed but not counted: at first few, because the first runs teach the
 /// most. It limits the useful jobs.
@@ -75,6 +77,10 @@ impl RunningHunt<'_> {
                 break;
             } else if let Some(Ended { tag: (number, proposed), result: done }) = pool.wait() {
                 let turn = &window.turns[(number - window.first) as usize];
+                let done = done.map(|done| match stop.is_interrupted() {
+                    true => self.uncut(done, &proposed.1),
+                    false => done,
+                });
                 let tried = done.map(|done| self.inspect_world(turn, proposed, done));
                 let fails = tried.as_ref().is_ok_and(|it| it.summary.status == Status::Invalid);
                 if fails && !self.planned.keep_going {
@@ -99,6 +105,21 @@ impl RunningHunt<'_> {
             }
             window.turns.push_back(turn);
         }
+    }
+
+    /// Repeats a run with a violation if the end of the budget has cut it. An interrupt comes in
+    /// real time, so nobody could replay that run.
+    fn uncut(&self, cut: FinishedRun, test: &PreparedTest) -> FinishedRun {
+        let row = cut.trial.health_row(GateKind::RepeatsExactly);
+        if self.interrupts.is_interrupted() || row.is_none_or(|it| it.passed.is_some()) {
+            return cut;
+        }
+        let test = PreparedTest { context: self.context.clone(), ..test.clone() };
+        let Ok(whole) = attempt_with(test, QUIET, &self.planned.fixed) else { return cut };
+        let (kept, other) =
+            if whole.status() == Status::Invalid { (whole, cut) } else { (cut, whole) };
+        discard(self.context, &other.trial.run_id);
+        kept
     }
 
     fn inspect_world(&self, turn: &Turn, proposed: Proposed, done: FinishedRun) -> Tried {

@@ -19,7 +19,7 @@ use crate::store::stored::StoredRun;
 ///
 /// # Errors
 /// If a file of the run is missing, or the cluster does not support the plan.
-pub(crate) fn plan_for_cluster(
+pub(super) fn plan_for_cluster(
     context: &Context,
     settings: &ReplaySettings,
     stored: &StoredRun,

@@ -12,6 +12,8 @@ use crate::settings::Settings;
 
 /// Name under which the flags and the yields have the kind of load.
 pub(super) const LOAD: &str = "load";
+/// Its value for a storm in unmodified programs.
+pub(super) const STORM_LOAD: &str = "storm";
 
 /// Everything that the search chooses for a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,6 +67,10 @@ impl Candidate {
 
     pub(super) fn set_option(&mut self, name: &str, value: &dyn ToString) {
         self.options.insert(name.to_owned(), value.to_string());
+    }
+
+    pub(super) fn is_storm(&self) -> bool {
+        self.flags.get(LOAD).is_some_and(|it| it == STORM_LOAD)
     }
 
     /// Words for the kind of a run in a world, which has reached these things.

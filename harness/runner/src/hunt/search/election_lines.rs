@@ -13,7 +13,7 @@ use tribunal_history::{Action, Nanos, Random};
 const SAMPLE_DELAY_MAX: Nanos = Nanos::from_millis(1_500);
 /// Largest number of kinds of lines.
 const LINES_MAX: usize = 2_000;
-/// Least agreement of a line with the elections, and its largest distance from the best, in percent.
+/// Least agreement of a line with the elections, and largest distance from the best, in percent.
 const AGREEMENT_MIN: u64 = 40;
 const DISTANCE_MAX: u64 = 10;
 
@@ -36,7 +36,9 @@ impl ElectionLines {
     pub(super) fn of(timeline: &Timeline, (from, to): (Nanos, Nanos)) -> ElectionLines {
         let (mut elections, mut counts) = (0, BTreeMap::<usize, LineCounts>::new());
         let mut recent = BTreeMap::<_, Vec<_>>::new();
-        for moment in timeline.moments.iter().filter(|it| (from..to).contains(&it.time)) {
+        // The first sample shows an election that came before the load.
+        let span = from + SAMPLE_DELAY_MAX..to;
+        for moment in timeline.moments.iter().filter(|it| span.contains(&it.time)) {
             let (kind, own) =
                 (&timeline.kinds[moment.kind], recent.entry(moment.node).or_default());
             if kind.action == Action::Prints && !kind.shape.is_empty() {
@@ -83,7 +85,8 @@ impl ElectionLines {
             200 * u64::from(it.by_winner) / (u64::from(it.printed) + u64::from(self.elections) + 1)
         };
         let best = self.lines.values().map(agreement).max()?;
-        let least = best.saturating_sub(DISTANCE_MAX).max(AGREEMENT_MIN);
+        let distance = if random.chance(1, 4) { DISTANCE_MAX } else { 0 };
+        let least = best.saturating_sub(distance).max(AGREEMENT_MIN);
         let good: Vec<_> = self.lines.iter().filter(|(_, it)| agreement(it) >= least).collect();
         random.pick(&good).map(|&(shape, _)| shape.as_str())
     }

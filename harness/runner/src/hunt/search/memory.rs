@@ -148,7 +148,10 @@ impl Memory {
             self.election_lines.add(world.election_lines);
         }
         let mut gain = 0.0;
-        self.times.absorb(times);
+        // In a storm an election has often begun before the cut, and a branch repeats its parent.
+        if !(is_virtual && (candidate.is_varied || candidate.is_storm())) {
+            self.times.absorb(times);
+        }
         for event in events {
             if let Some(known) = self.known(&event) {
                 known.variants |= 1u64.rotate_left(candidate.variant);

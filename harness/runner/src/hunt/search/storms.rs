@@ -96,7 +96,7 @@ impl Storm<'_, '_> {
             self.hold_clients(self.from, self.to.since(self.from));
         }
         let first = self.candidate.steps.len();
-        self.room /= 2;
+        self.room /= if kind == Kind::Successions { 1 } else { 2 };
         match kind {
             Kind::Cuts(cuts) => self.add_cuts(cuts),
             Kind::Waves => self.add_waves(),

@@ -22,6 +22,8 @@ use crate::plan::PreparedTest;
 
 /// Number of runs of a hunt of which the last is a storage run.
 const PERIOD: u64 = 5;
+/// The same for a cluster in a world, where restarts cost more than anything else.
+const WORLD_PERIOD: u64 = 12;
 /// Nemeses of a run of cuts, in turn. The cut after a kill loses what the restart read unsynced.
 const CUTS: [&str; 7] = [
     "power",
@@ -40,7 +42,7 @@ const ERRORS: [&str; 11] = {
 /// Shortest load of a run of cuts.
 const CUTS_LOAD: Nanos = Nanos::from_secs(30);
 /// The same in a world, where each restart costs processor time but hardly any virtual time.
-const WORLD_CUTS_LOAD: Nanos = Nanos::from_secs(10);
+const WORLD_CUTS_LOAD: Nanos = Nanos::from_secs(16);
 /// Length of a kill or a plain cut.
 const OUTAGE: Nanos = Nanos::from_millis(20);
 /// Length of a fault that waits for a call.
@@ -69,8 +71,14 @@ impl Search {
     pub(crate) fn storage_turn(&self, made: u64) -> Option<StorageTurn> {
         self.usual.system.programs()?;
         // A single node has little else to get wrong.
-        let early: &[u64] = if self.usual.plan.nodes == 1 { &[0, 1, 3] } else { &[2] };
-        let later = (made % PERIOD == PERIOD - 1).then(|| early.len() + (made / PERIOD) as usize);
+        let (early, period): (&[u64], _) = match self.usual.plan.nodes {
+            1 => (&[0, 1, 3], PERIOD),
+            // No world is cheaper than that of one node.
+            _ if self.is_virtual() && self.fewest_nodes() == 1 => (&[0], WORLD_PERIOD),
+            _ if self.is_virtual() => (&[2], WORLD_PERIOD),
+            _ => (&[2], PERIOD),
+        };
+        let later = (made % period == period - 1).then(|| early.len() + (made / period) as usize);
         let turn = early.iter().position(|it| *it == made).or(later)?;
         let test = self.without_faults(&Candidate::default()).ok()?;
         let (family, round) = match [Disk, Power].map(|it| !levels(self, &test, it).is_empty()) {
@@ -113,7 +121,8 @@ pub(in crate::hunt::search) fn draw_storage(
     }
     STORAGE.draw(&mut candidate, &times, random);
     if search.is_virtual() {
-        candidate.set("rate", &STORAGE_RATE);
+        candidate.set("concurrency", &5);
+        candidate.set("rate", &(STORAGE_RATE * (1 + round as u64 % 3)));
         candidate.set(LOAD, &"storage");
     }
     if family == Power && !is_small {
@@ -141,7 +150,11 @@ pub(in crate::hunt::search) fn draw_storage(
     let targets = if family == Disk && test.plan.nodes > 1 { victim } else { Targets::All };
     let is_given = search.given.nemesis.as_ref().is_some_and(|it| it != "all");
     let (mut last, mut delay) = (None, Nanos::ZERO);
-    for name in nemeses(family).iter().cycle().take(count) {
+    // A world's first run has few cuts, so it looks only for answers that precede their syncs.
+    let is_plain = search.is_virtual() && family == Power && round == 0;
+    let is_plain = is_plain && source.items.iter().any(|item| item.name == CUTS[0]);
+    let names = if is_plain { &CUTS[..1] } else { nemeses(family) };
+    for name in names.iter().cycle().take(count) {
         let Some(mut fault) = brief_fault(name, &mut source) else { continue };
         if family == Disk || !is_given {
             fault.targets = targets.clone();

@@ -120,6 +120,14 @@ pub(super) const STORM: Style = Style {
 };
 
 impl Clients {
+    /// Lowers their number, because a world pays for the start of each. Patient clients must be
+    /// many, as most of them wait.
+    pub(super) fn make_few(&self, candidate: &mut Candidate, random: &mut Random) {
+        if !self.are_patient {
+            candidate.set("concurrency", &one_of(random, self.counts).min(9));
+        }
+    }
+
     pub(super) fn draw(&self, candidate: &mut Candidate, times: &Times, random: &mut Random) {
         candidate.set("concurrency", &one_of(random, self.counts));
         candidate.set("rate", &self.rate);

@@ -12,7 +12,7 @@ use super::styles::{
 use super::times::Times;
 use super::{choose_workload, draw_options, level, nemeses_in_turn, nodes, shapes};
 use crate::failure::Failure;
-use crate::hunt::search::candidate::LOAD;
+use crate::hunt::search::candidate::{LOAD, STORM_LOAD};
 use crate::hunt::search::menu::weighted;
 use crate::hunt::search::sequences::Sequences;
 use crate::hunt::search::{Candidate, Search, one_of, storms, timing};
@@ -36,14 +36,16 @@ const fn load(name: &'static str, style: Style, operations: u64, paces: u64, sha
 /// The first runs have these loads in turn. Those that need known events come last.
 const LOADS: [Load; 8] = [
     load("failovers", FAILOVERS, 400, 10, 2),
-    load("fitted", FITTED, 300, 0, 1),
     load("stalls", STALLS, 400, 15, 2),
     load("races", RACES, 1_500, 0, 2),
-    load("crashes", CRASHES, 400, 8, 2),
     load("unseen", UNSEEN, 600, 10, 2),
-    load("storm", STORM, 250, 45, 9),
+    load("crashes", CRASHES, 400, 8, 2),
+    load("fitted", FITTED, 300, 0, 1),
+    load(STORM_LOAD, STORM, 250, 60, 12),
     load("mixed", MIXED, 400, 15, 2),
 ];
+/// Number of first runs with the usual workload.
+const USUAL_RUNS: u64 = 3;
 /// Factors for the operations of later runs. Some bugs need many requests in progress.
 const SIZES: [u64; 6] = [1, 1, 1, 2, 2, 6];
 /// Number of drawn settings among which their yields choose.
@@ -52,11 +54,13 @@ const SETTINGS_DRAWN: usize = 3;
 const BURST: Nanos = Nanos::from_secs(1);
 /// Shortest load with faults.
 const LOAD_MIN: Nanos = Nanos::from_secs(15);
+/// Longest load of the first runs, in failovers.
+const FIRST_PACES_MAX: u64 = 20;
 /// Lowest rate. Sequences and gates wait for answers.
-const RATE_MIN: u64 = 8;
+const RATE_MIN: u64 = 5;
 /// Rates of targeted runs and of storage runs.
 pub(super) const TARGETED_RATE: u64 = 15;
-pub(super) const STORAGE_RATE: u64 = 60;
+pub(super) const STORAGE_RATE: u64 = 15;
 
 pub(super) fn draw(
     search: &Search,
@@ -71,7 +75,7 @@ pub(super) fn draw(
         return Ok(varied);
     }
     let weight = |it: &Load| it.share * yields.speed(LOAD, it.name) * yields.judged(LOAD, it.name);
-    let drawn = weighted(random, &LOADS.each_ref().map(weight)).filter(|_| round > 1);
+    let drawn = weighted(random, &LOADS.each_ref().map(weight)).filter(|_| round > 0);
     let row = drawn.unwrap_or(number as usize % LOADS.len());
     let (load, times) = (&LOADS[row], search.memory.times.typical(search.usual.fitting.times));
     let mut drawn: Vec<_> =
@@ -79,7 +83,8 @@ pub(super) fn draw(
     let weights: Vec<u64> = drawn.iter().map(|it| yields.weight(it)).collect();
     let mut candidate = drawn.swap_remove(weighted(random, &weights).unwrap_or(0));
     candidate.set(LOAD, &load.name);
-    let test = choose_workload(search, &mut candidate, round + number as usize % LOADS.len())?;
+    let test =
+        choose_workload(search, &mut candidate, number.saturating_sub(USUAL_RUNS - 1) as usize)?;
     (candidate.pace, candidate.level) = (times.failover, level(search, &test, random));
     let operations = load.operations * if round > 0 { one_of(random, &SIZES) } else { 1 };
     let mut source = Sequences::new(search, &test, &candidate, random);
@@ -102,6 +107,9 @@ fn settings(
         candidate.set("nodes", &nodes);
     }
     style.clients.draw(&mut candidate, times, random);
+    if round == 0 || random.chance(2, 3) {
+        style.clients.make_few(&mut candidate, random);
+    }
     draw_options(search, &mut candidate, random);
     candidate
 }
@@ -116,7 +124,9 @@ fn add_faults(
 ) {
     let (given, times) = (&search.given, search.memory.times.typical(search.usual.fitting.times));
     let fixed = given.time_limit.as_ref().map(|_| source.test.plan.time_limit);
-    let length = times.failover.times(load.paces).max(LOAD_MIN).max(times.set_up.times(2));
+    // The first runs are short, so that a hunt soon meets every load.
+    let paces = if round == 0 { load.paces.min(FIRST_PACES_MAX) } else { load.paces };
+    let length = times.failover.times(paces).max(LOAD_MIN).max(times.set_up.times(2));
     let pool = FaultPool::new(source, given.nemesis.as_ref().is_some_and(|it| it != "all"));
     let names = nemeses_in_turn(source, pool.is_given, round);
     candidate.load = fixed.unwrap_or(length);
