@@ -209,6 +209,14 @@ def a_large_allocation_keeps_data_and_adds_zeros() -> object:
 
 
 @case
+def a_file_has_one_time_under_all_its_names() -> object:
+    with tempfile.TemporaryFile(buffering=0) as file:
+        file.write(b"new")
+        names = f"/dev/fd/{file.fileno()}", f"/proc/self/fd/{file.fileno()}"
+        return len({os.stat(name).st_mtime_ns for name in names})
+
+
+@case
 def file_times_follow_the_clock() -> object:
     with tempfile.NamedTemporaryFile(buffering=0) as file:
         os.utime(file.name, (5, 7))
