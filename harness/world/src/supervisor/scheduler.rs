@@ -129,8 +129,8 @@ impl World {
     pub(super) fn may_run(&self, id: Pid) -> bool {
         self.threads.get(&id).is_some_and(|thread| {
             let process = &self.processes[&thread.process];
-            !(thread.is_held || thread.absence.is_some() || process.is_paused || process.is_stopped)
-                && !self.holds.keeps(id)
+            let is_held = thread.is_held || self.holds.keeps(id);
+            !(is_held || thread.absence.is_some() || process.is_paused || process.is_stopped)
         })
     }
 

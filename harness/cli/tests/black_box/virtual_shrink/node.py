@@ -10,7 +10,7 @@ import sys
 token = os.urandom(8).hex()
 print(token, file=sys.stderr)
 with open(sys.argv[1] + "prefix", encoding="utf-8") as file:
-    prefix = eval(file.read())  # noqa: S307
+    prefix = eval(file.read())
 
 for count, line in enumerate(sys.stdin):
     request = json.loads(line)
