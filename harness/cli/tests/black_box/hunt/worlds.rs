@@ -55,6 +55,29 @@ fn a_finding_is_tried_live_and_stays_if_it_passes_there() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_default_of_one_node_rules_out_no_partition() {
+    if !has_worlds() || !has_program("python3") {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let folder = tribunal.file("place", "").with_file_name("toy");
+    let mut new = std::process::Command::new(program());
+    Ended::of(new.args(words("new system toy")).current_dir(folder.with_file_name(""))).exits(0);
+    let file = folder.join("system.toml");
+    let text = fs::read_to_string(&file).unwrap();
+    fs::write(file, format!("nodes = {{ min = 1, max = 3, default = 1 }}\n{text}")).unwrap();
+    for (flags, is_excluded) in [("--runs 1", false), ("--runs 1 --nodes 1", true)] {
+        let mut command = tribunal.command(&["hunt", "--system", folder.to_str().unwrap()]);
+        command.args(words("--cluster virtual --time-limit 2s --rate 5 --seed 1 --format json"));
+        let ended = Ended::of(command.args(words(flags)));
+        let report: Value = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
+        let excluded = report["not_reached"]["excluded_faults"].as_array().unwrap();
+        assert_eq!(excluded.contains(&json!("partition")), is_excluded, "{flags}");
+    }
+}
+
+#[test]
 fn live_runs_need_a_world_and_a_number() {
     for flags in ["--cluster sim --live-runs 1", "--cluster virtual --live-runs -1"] {
         let ended = Tribunal::new().call(&words(&format!("hunt {flags}"))).exits(64);

@@ -3,6 +3,7 @@
 use tribunal_history::{Claim, ClaimLevel, DiskFault, FaultFamily, Random};
 use tribunal_nemesis::{AimedSpec, ChangingMembers, NEMESES, NemesisInfo};
 
+use super::sizes;
 use crate::failure::Failure;
 use crate::plan::{PreparedTest, aimed_spec, prepare};
 use crate::settings::Settings;
@@ -36,10 +37,13 @@ impl Menu {
         let list = match given.nemesis {
             Some(_) => prepare(given, &usual.context)?.plan.nemesis,
             None => {
+                let larger = sizes::instead_of_one(given, usual)
+                    .map(|nodes| Settings { nodes: Some(nodes.into()), ..given.clone() });
                 let built_in = NEMESES.iter().filter(|it| {
                     // These depend on options, which each run draws.
                     let changes_members = it.missing_option(None).is_some();
-                    changes_members || is_possible(it.name, given, usual)
+                    let larger = larger.as_ref().filter(|_| !has_nodes_for(usual, it.family));
+                    changes_members || is_possible(it.name, larger.unwrap_or(given), usual)
                 });
                 let own = names.own.iter().map(|fault| fault.name.as_str());
                 let own = own.filter(|name| is_possible(name, given, usual));

@@ -86,6 +86,7 @@ pub(super) fn draw_targeted(
     let mut candidate =
         Candidate { level: target.level, pace: times.failover, ..Candidate::new(random) };
     candidate.set("workload", &target.workload);
+    target.nodes.iter().for_each(|nodes| candidate.set("nodes", nodes));
     STYLES[0].clients.draw(&mut candidate, &times, random);
     if search.is_virtual() {
         candidate.set("rate", &worlds::TARGETED_RATE);

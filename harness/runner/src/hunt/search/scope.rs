@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_history::{DiskFault, FaultAim};
 use tribunal_reports::hunt::NotReached;
 
-use super::{Candidate, Search};
+use super::{Candidate, Search, sizes};
 use crate::evidence::{Evidence, Topic};
 
 /// Largest number of targeted runs for one topic in a hunt. Some faults cannot affect a system.
@@ -19,6 +19,8 @@ pub(crate) struct Target {
     pub(super) workload: &'static str,
     pub(super) level: usize,
     pub(super) faults: Vec<String>,
+    /// Size of the cluster, if the usual one cannot have these faults.
+    pub(super) nodes: Option<u16>,
     /// Whether an earlier run was meant to reach the same.
     pub(super) is_retry: bool,
 }
@@ -53,6 +55,10 @@ impl Scope {
             // A workload may contradict a fixed setting.
             let Ok(test) = search.without_faults(&candidate) else { continue };
             let folder = test.system.folder();
+            let larger = sizes::instead_of_one(&search.given, &search.usual).and_then(|nodes| {
+                candidate.set("nodes", &nodes);
+                search.without_faults(&candidate).ok()
+            });
             let own = folder.iter().flat_map(|it| it.test_file(&test.plan).claimed);
             // Gates know disk faults only by their family.
             let own = own.flat_map(|it| it.1).filter(|it| !DiskFault::KINDS.contains(&&**it));
@@ -63,10 +69,22 @@ impl Scope {
                     .iter()
                     .filter(|it| folder.is_none() || **it != FaultAim::OWN_FAMILY);
                 scope.claimed.extend(families.map(|it| Topic::Fault(it.to_string())));
-                let items = search.menu.within(&test, Some(stated));
-                let faults: BTreeSet<&str> = items.iter().map(|item| item.fault()).collect();
-                let faults = faults.into_iter().map(str::to_owned).collect();
-                scope.levels.push(Target { workload, level, faults, is_retry: false });
+                let possible = |test| -> BTreeSet<String> {
+                    let items = search.menu.within(test, Some(stated));
+                    items.iter().map(|item| item.fault().to_owned()).collect()
+                };
+                let target = |faults: BTreeSet<String>, nodes| Target {
+                    workload,
+                    level,
+                    faults: Vec::from_iter(faults),
+                    nodes,
+                    is_retry: false,
+                };
+                let usual = possible(&test);
+                let further =
+                    larger.iter().map(|it| target(&possible(it) - &usual, Some(it.plan.nodes)));
+                scope.levels.extend(further.filter(|it| !it.faults.is_empty()));
+                scope.levels.push(target(usual, None));
             }
         }
         scope.attempts = scope.levels.iter().flat_map(Target::topics).map(|it| (it, 0)).collect();

@@ -6,6 +6,7 @@ use tribunal_engine::RunLog;
 
 use super::Search;
 use crate::plan::PreparedTest;
+use crate::settings::Settings;
 
 /// Largest number that a hunt chooses by itself.
 const MANY: u16 = 5;
@@ -15,6 +16,13 @@ const MANY: u16 = 5;
 pub(super) fn stated(usual: &PreparedTest) -> BTreeSet<u16> {
     let range = usual.system.nodes();
     if is_guessed(usual) { [range.default].into() } else { (range.min..=range.max).collect() }
+}
+
+/// Larger number for a folder whose usual single node has no links to cut, if the hunt may choose.
+pub(super) fn instead_of_one(given: &Settings, usual: &PreparedTest) -> Option<u16> {
+    let is_free = given.nodes.is_none() && !usual.cluster.has_hosts();
+    (is_free && usual.plan.nodes == 1 && usual.system.folder().is_some()).then_some(())?;
+    stated(usual).range(2..=MANY).next_back().copied()
 }
 
 fn is_guessed(usual: &PreparedTest) -> bool {
