@@ -32,6 +32,7 @@ use crate::failure::{Failure, usage};
 use crate::observer::Activity;
 use crate::parallel::{jobs, refuse_jobs};
 use crate::plan::{PreparedTest, prepare_from};
+use crate::run::known::CrashMessage;
 use crate::run::{
     FailureKind, attempt, examine, expected_failure_kinds, failure_kinds, timed_failures,
 };
@@ -168,10 +169,14 @@ fn live(
         .find_map(|(it, _)| Some((failure_in(&stored.trial, &record, &it)?, it)))
         .ok_or_else(|| usage(format!("{id} has no such violation"), "see its report"))?;
     context.say(format!("{id} fails: {target}; shrinking"));
+    let crash =
+        CrashMessage::of(&target.checker, (&stored.trial, &record), &stored.folder, &context.known)
+            .filter(|_| !target.is_expected);
     let mut oracle =
         LiveRuns::new(context, settings.clone(), &prepared, Effort::new(budget, target))?;
     oracle.keep_course_of(&stored.trial, &record);
     if prepared.cluster.is_virtual() {
+        oracle.crash = crash;
         let operations = record.history.calls().len();
         let original = world::Original { stored, plan: original, failed, operations };
         return world::shrink(context, &settings, oracle, original);

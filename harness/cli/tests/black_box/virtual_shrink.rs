@@ -74,3 +74,25 @@ fn slow_test_a_changed_program_passes_only_without_its_bug() {
     subject.tribunal.file("prefix", "token");
     subject.test(&test).exits(0).prints("passed: no violation in").prints("so it searched");
 }
+
+#[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn long_test_a_crash_with_other_words_is_another_failure() {
+    if !has_worlds() || !has_program("python3") {
+        return;
+    }
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/black_box/virtual_world/node.py");
+    // Each seed crashes with its own word or number.
+    for (first, is_same) in [(b'a', false), (b'0', true)] {
+        let word = format!("bytes({first} + it % 10 for it in os.urandom(12))");
+        let statement = format!("sys.exit('lost ' + {word}.decode())");
+        let node = serde_json::json!(["python3", "-S", script, statement]).to_string();
+        let subject = Subject { tribunal: Tribunal::new(), node };
+        let run = "run --cluster virtual --workload unique-ids --nodes 1 --concurrency 1 --rate 8";
+        subject.call(&format!("{run} --nemesis none --time-limit 1s --seed 1")).exits(1);
+        let found = subject.call("replay latest --inevitable --times 28").stdout;
+        assert_eq!(found.contains("came with every timing"), is_same, "{found}");
+        let shrunk = subject.call("shrink latest --time-limit 1m").exits(1).stdout;
+        assert_eq!(shrunk.contains("with 0 of"), !is_same, "{shrunk}");
+    }
+}

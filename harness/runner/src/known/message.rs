@@ -44,7 +44,7 @@ pub(crate) fn pattern(message: &str) -> String {
 }
 
 /// Whether the pattern matches the whole message, with its numbers or without them.
-pub(super) fn matches(pattern: &str, message: &str) -> bool {
+pub(crate) fn matches(pattern: &str, message: &str) -> bool {
     fits(pattern, message) || fits(pattern, &without_numbers(message))
 }
 

@@ -15,6 +15,7 @@ use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::plan::regression_file::{ExactFacts, ExactRun, Regression, digest_of};
 use crate::plan::{PreparedTest, prepare_from};
+use crate::run::known::has_entries;
 use crate::run::world::WorldFile;
 use crate::run::{FinishedRun, attempt_with, run_log};
 use crate::settings::Settings;
@@ -75,6 +76,12 @@ pub(super) fn repeat(
     {
         let now = now.exact_run(&file.head.options_to_give);
         repeated.comparison = Comparison::of(facts, &now.facts);
+        if repeated.comparison.same_history == Some(false) && has_entries(prepared) {
+            repeated
+                .comparison
+                .changed
+                .push("perhaps the end, as known findings stop no run".into());
+        }
     }
     if ends_test(done.status_apart(), &done.trial) {
         let line = run_log::append_run(context, settings, &done);

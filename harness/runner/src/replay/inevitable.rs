@@ -20,6 +20,7 @@ use crate::context::Context;
 use crate::environment;
 use crate::failure::{Failure, usage};
 use crate::parallel::Pool;
+use crate::run::known::CrashMessage;
 use crate::run::report_page;
 use crate::settings::Settings;
 use crate::store::stored::StoredRun;
@@ -53,7 +54,13 @@ pub fn find_inevitable(
     environment::require_room(&context.store, 0)?;
     let jobs = Pool::<()>::new(settings.jobs, &prepared)?.width();
     let counter = context.count_interrupts()?;
-    let original = Original { stored, record, violation, file, prepared, counter };
+    let crash = CrashMessage::of(
+        &violation.checker,
+        (&stored.trial, record),
+        &stored.folder,
+        &context.known,
+    );
+    let original = Original { stored, record, violation, crash, file, prepared, counter };
     context.say(format!("continue {}   at most {budget} runs", stored.folder.id()));
     original.repeat(&Looking::default())?;
     let search = search(&original, budget, jobs)?;

@@ -68,7 +68,7 @@ pub(super) fn reproduce(
     let (calls, trace) = (last.calls, last.trace);
     let (differences, mut changed) = (last.differences.clone(), last.changes.clone());
     changed.extend(other_tribunal(&bundle));
-    let trial = last.judge(prepared, &counter);
+    let trial = last.judge(prepared, &counter, |trial, _, _| trial);
     let failures = failure_kinds(&trial).iter().map(ToString::to_string).collect();
     let (reproduced, verdict) = (differences.is_empty(), trial.verdict);
     let comparison =

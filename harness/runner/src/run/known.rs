@@ -3,6 +3,7 @@
 
 mod add;
 mod comparison;
+mod crash_message;
 mod crashes;
 mod spelling;
 mod survivors;
@@ -10,6 +11,7 @@ mod violation;
 
 pub use add::{Addition, add_known};
 pub(crate) use comparison::Comparer;
+pub(crate) use crash_message::CrashMessage;
 
 use tribunal_engine::{PROGRESS, RunFolder, give_verdict, leave_gates_to_batch};
 use tribunal_history::{Check, ExpectedViolation, GateKind, Phase, Status, Trial, Verdict};
@@ -30,7 +32,7 @@ pub(crate) fn unsearched(trial: &Trial) -> Option<&Check> {
     trial.gates.iter().find(|gate| gate.kind() == search_gate())
 }
 
-pub(super) fn has_entries(prepared: &PreparedTest) -> bool {
+pub(crate) fn has_entries(prepared: &PreparedTest) -> bool {
     prepared.context.known.of_system(&prepared.plan.system).next().is_some()
 }
 

@@ -56,7 +56,11 @@ pub(super) fn shrink(
     let Some(run) = run else {
         // The discarded repetition was `latest`.
         let _ = stored.folder.make_latest(&context.store);
-        return Err(not_failed_again(&stored.folder.id(), &effort, fatal));
+        let mut failure = not_failed_again(&stored.folder.id(), &effort, fatal);
+        if has_passed && failure.status == Status::Unknown {
+            failure.help = "the run itself no longer repeats; `tribunal replay` says why".into();
+        }
+        return Err(failure);
     };
     let stopped = Some(why_stopped(context, &effort, fatal)).filter(|_| !smallest.is_complete);
     let (before, timing) = (plan.to_released().0, plan.timing);

@@ -13,6 +13,7 @@ use crate::failure::Failure;
 use crate::observer::interrupts::InterruptCounter;
 use crate::parallel::{STACK_BYTES, no_thread};
 use crate::plan::PreparedTest;
+use crate::run::known::CrashMessage;
 use crate::run::world::{NOT_REPEATED_HELP, WorldFile};
 use crate::store::stored::StoredRun;
 use crate::text::without_controls;
@@ -31,6 +32,7 @@ pub(super) struct Original<'a> {
     pub(super) stored: &'a StoredRun,
     pub(super) record: &'a Record,
     pub(super) violation: &'a Finding,
+    pub(super) crash: Option<CrashMessage>,
     pub(super) file: WorldFile,
     pub(super) prepared: PreparedTest,
     pub(super) counter: InterruptCounter,
@@ -94,14 +96,16 @@ impl Original<'_> {
             let reason = format!("the history differs before a branch at {}", branch.at);
             return Err(self.not_repeated(&reason));
         }
-        let trial = second.judge(prepared, &self.counter);
+        let outcome = second.judge(prepared, &self.counter, |trial, record, folder| {
+            self.outcome(trial, record, folder)
+        });
         if self.counter.is_interrupted() {
             return Err(Failure::new(Status::Interrupted, "the search was interrupted", ""));
         }
-        Ok(self.outcome(trial))
+        Ok(outcome)
     }
 
-    fn outcome(&self, mut trial: Trial) -> Outcome {
+    fn outcome(&self, mut trial: Trial, record: &Record, folder: &RunFolder) -> Outcome {
         let Finding { checker, anomaly, .. } = self.violation;
         let is_same = |it: &Finding| it.checker == *checker && it.anomaly == *anomaly;
         // After a later fault the claim may allow the anomaly, which is then not this bug.
@@ -109,6 +113,8 @@ impl Original<'_> {
             true => trial.forbidden_violations().any(is_same),
             false => trial.violations().any(is_same),
         };
+        let has_same =
+            has_same && self.crash.iter().all(|it| it.is_in(&trial, record, Some(folder)));
         leave_gates_to_batch(&mut trial);
         match Status::of_trial(&trial) {
             _ if has_same => Outcome::Same,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{RunFolder, RunOutput};
-use tribunal_history::{Branch, Digest, Exchanges, Status, Trial, with_thousands};
+use tribunal_history::{Branch, Digest, Exchanges, Record, Status, Trial, with_thousands};
 use tribunal_systems::Foreign;
 use tribunal_world::{Looking, Sights};
 
@@ -216,8 +216,17 @@ impl SecondRun {
     }
 
     /// Checks the repetition as a run of its own.
-    pub(crate) fn judge(self, mut prepared: PreparedTest, counter: &InterruptCounter) -> Trial {
+    ///
+    /// `read` gets the result while the folder of the run still exists.
+    pub(crate) fn judge<T>(
+        self,
+        mut prepared: PreparedTest,
+        counter: &InterruptCounter,
+        read: impl FnOnce(Trial, &Record, &RunFolder) -> T,
+    ) -> T {
         let (folder, test) = (&self.scratch.folder, (&mut prepared, self.patience));
-        judge_live(self.begun, folder, test, (self.output, None), counter.interrupts()).0
+        let (trial, record, _) =
+            judge_live(self.begun, folder, test, (self.output, None), counter.interrupts());
+        read(trial, &record, folder)
     }
 }

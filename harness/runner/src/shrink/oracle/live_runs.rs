@@ -6,11 +6,13 @@ use tribunal_reports::known::{Sighting, is_known};
 use tribunal_reports::{Course, extent};
 
 use super::{Answer, Effort, FailedRun, Oracle, Stopped};
+use crate::clusters::VIRTUAL;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::parallel::{Ended, Pool};
 use crate::plan::{PreparedTest, prepare_from};
+use crate::run::known::CrashMessage;
 use crate::run::{
     FailureKind, FinishedRun, expected_failure_kinds, failure_kinds, reproduce, timed_failures,
 };
@@ -38,6 +40,8 @@ pub(in crate::shrink) struct LiveRuns<'a> {
     is_virtual: bool,
     failed: u64,
     must_last: bool,
+    /// Crash that virtual tries must have, if the failure is one.
+    pub(in crate::shrink) crash: Option<CrashMessage>,
     /// The store's `latest` before the first run.
     latest: Option<RunFolder>,
 }
@@ -48,10 +52,12 @@ pub(in crate::shrink) fn failure_in(
     record: &Record,
     target: &FailureKind,
 ) -> Option<FailedRun> {
-    // Timing decides by which anomaly one bug first breaks linearizability.
+    // Timing decides by which anomaly one bug first breaks linearizability. A world keeps the
+    // best of so many tries that it would slip to a commoner bug.
+    let is_live = trial.plan.cluster != VIRTUAL;
     let is_same = |kind: &FailureKind| {
         (kind.is_expected, &kind.checker) == (target.is_expected, &target.checker)
-            && (kind.anomaly == target.anomaly || kind.checker == "linearizable")
+            && (kind.anomaly == target.anomaly || is_live && kind.checker == "linearizable")
     };
     let kinds = failure_kinds(trial).into_iter().chain(expected_failure_kinds(trial));
     let same = trial.violations().zip(kinds).filter(|(it, kind)| is_same(kind) && !is_known(it));
@@ -104,6 +110,7 @@ impl<'a> LiveRuns<'a> {
             is_virtual,
             failed: 0,
             must_last: false,
+            crash: None,
             latest,
         })
     }
@@ -141,6 +148,10 @@ impl<'a> LiveRuns<'a> {
         self.effort.runs += 1;
         if let Some(failed) = failure_in(&done.trial, &done.record, &self.effort.target)
             && (!self.must_last || lasts(&done.trial, &done.record, &self.effort.target))
+            && self.crash.as_ref().is_none_or(|crash| {
+                let folder = RunFolder::find(&self.context.store, &done.trial.run_id).ok();
+                crash.is_in(&done.trial, &done.record, folder.as_ref())
+            })
         {
             self.announce(candidate, "fails");
             self.failed += 1;
