@@ -53,7 +53,7 @@ pub(in crate::shrink) fn failure_in(
     target: &FailureKind,
 ) -> Option<FailedRun> {
     // Timing decides by which anomaly one bug first breaks linearizability. A world keeps the
-    // best of so many tries that it would slip to a commoner bug.
+    // best of several tries, and would slip to a commoner bug.
     let is_live = trial.plan.cluster != VIRTUAL;
     let is_same = |kind: &FailureKind| {
         (kind.is_expected, &kind.checker) == (target.is_expected, &target.checker)
