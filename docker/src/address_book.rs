@@ -35,6 +35,7 @@ impl AddressBook {
             let settings = container.settings.clone().unwrap_or_default();
             let usual =
                 if id.0 > nodes { format!("tribunal-job{}", id.0 - nodes) } else { id.to_string() };
+            let usual = free_name(usual, &settings, containers);
             let mut names = Vec::new();
             for name in settings.hostname.iter().chain([&usual]).chain(&settings.hosts) {
                 if !names.contains(name) {
@@ -80,5 +81,29 @@ impl AddressBook {
         };
         let endpoints_config = Some(HashMap::from([(self.network.name.clone(), endpoint)]));
         body.networking_config = Some(NetworkingConfig { endpoints_config });
+    }
+}
+
+/// The usual name of a container, unless the system gives that name to another one.
+fn free_name(usual: String, own: &ContainerSettings, all: &[NodeContainer]) -> String {
+    let has_it =
+        |it: &ContainerSettings| it.hostname.iter().chain(&it.hosts).any(|it| *it == usual);
+    let is_taken = !has_it(own) && all.iter().flat_map(|it| &it.settings).any(has_it);
+    if is_taken { format!("tribunal-{usual}") } else { usual }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_named_like_a_node_keeps_its_name_alone() {
+        let (plain, mut named) = (ContainerSettings::default(), ContainerSettings::default());
+        named.hosts.push("n1".into());
+        let mut all = [NodeContainer::default()];
+        all[0].settings = Some(named.clone());
+        assert_eq!(free_name("n1".into(), &plain, &all), "tribunal-n1");
+        assert_eq!(free_name("n1".into(), &named, &all), "n1");
+        assert_eq!(free_name("n2".into(), &plain, &all), "n2");
     }
 }

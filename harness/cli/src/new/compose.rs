@@ -4,7 +4,9 @@ mod advice;
 mod config;
 mod environment;
 mod found;
+mod front;
 mod grouping;
+mod inputs;
 mod installed;
 mod keys;
 mod layout;
@@ -13,9 +15,12 @@ mod loader;
 mod long_forms;
 mod mounts;
 mod network;
+mod outsiders;
+mod port_labels;
 mod ports;
 mod process;
 mod products;
+mod secrets;
 mod selection;
 mod service;
 mod survey;
@@ -102,7 +107,7 @@ impl Translation {
         let mut all: Vec<_> = names.iter().map(|it| Survey::of(&config, it)).collect();
         all.retain(|it| it.replicas > 0);
         selection::check_dependencies(&config, &all)?;
-        selection::drop_observers(&mut all, args, &mut found);
+        outsiders::leave_out(&mut all, args, &mut found);
         let kinds: Vec<_> =
             all.iter().map(|it| selection::kind_of(it, &all, args, &mut found)).collect();
         check_size(&all, &kinds)?;
@@ -176,7 +181,9 @@ fn builtin_client(protocol: &str, server: &Survey<'_>, found: &mut Found) -> Str
     let names = ["requirepass", "redis password", "valkey password", "etcd root password"];
     let stated = names.iter().find_map(|it| server.setting(it));
     let mounted = server.mounted.lines().find_map(|it| it.strip_prefix("requirepass "));
-    if let Some(password) = stated.or(mounted).filter(|it| !it.is_empty()) {
+    if let Some(password) =
+        stated.or(mounted.map(|it| it.trim_matches('"'))).filter(|it| !it.is_empty())
+    {
         let place = format!("the password of {}", server.name);
         let variable = found.variables.password(password, &place);
         lines += &format!("password = \"{variable}\"\n");

@@ -74,6 +74,14 @@ fn a_built_image_is_named_as_the_installed_compose_does() {
 }
 
 #[test]
+fn the_first_compose_is_known_without_its_answer() {
+    let tribunal = Tribunal::new();
+    tribunal.file("docker-compose", "#!/usr/bin/python3\n");
+    let mut import = new_system(&tribunal, "name: p\nservices: {db: {build: .}}");
+    Ended::of(&mut import).exits(0).prints("db: 1 of p_db").prints("as Compose 1 builds it");
+}
+
+#[test]
 fn variables_and_anchors_have_the_values_of_compose() {
     if !has_program("docker-compose") {
         return;

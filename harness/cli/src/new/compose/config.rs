@@ -11,7 +11,7 @@ use super::lines::find_key;
 use super::loader::{Loader, read_env_file, wrong_file};
 use super::long_forms::LongForms;
 use super::text::{Text, WORD_END};
-use super::yaml::{entries, items, scalar};
+use super::yaml::{entries, is_on, items, scalar};
 use crate::exit::Failure;
 
 /// Content of the Compose files. It holds secrets, so it is never printed or stored.
@@ -124,6 +124,11 @@ impl Config {
             variables.insert(name.into(), value.into());
         }
         keys["environment"] = variables.into();
+        for mount in keys.get_mut("volumes").and_then(Value::as_array_mut).into_iter().flatten() {
+            if let Some(first) = self.first_key_of_volume(scalar(&mount["source"])) {
+                mount["source"] = first.into();
+            }
+        }
         for other in items(&written["links"]).iter().filter_map(|it| scalar(it).split(':').next()) {
             if keys["depends_on"][other].is_null() {
                 keys["depends_on"][other] = json!({});
@@ -134,6 +139,19 @@ impl Config {
         }
         self.resolved["services"][name] = keys;
         Ok(())
+    }
+
+    /// Several keys of `volumes` can name one volume of the engine.
+    fn first_key_of_volume(&self, key: &str) -> Option<&str> {
+        let volumes = &self.written["volumes"];
+        let name = |key: &str| {
+            let keys = &volumes[key];
+            let named = keys["name"].as_str().or(keys["external"]["name"].as_str());
+            let named = named.or(is_on(&keys["external"]).then_some(key));
+            named.map_or_else(|| format!("{}_{key}", self.name), String::from)
+        };
+        let own = name(key);
+        entries(volumes).into_iter().map(|it| it.0).find(|it| name(it) == own)
     }
 
     /// `FILE:LINE` of a key of a service, or of the nearest key around it.

@@ -41,7 +41,7 @@ impl Service<'_> {
                 | ["networks", _]
                 | ["deploy", "resources"]
                 | ["deploy", "resources", _] => self.check_keys(&path, value),
-                ["privileged"] if self.member.survey.is_known_server() => {
+                ["privileged"] if self.member.survey.product.is_some() => {
                     self.note("`privileged` is ignored, as this server rarely needs it");
                 }
                 ["build"] | ["networks", _, "aliases" | "ipv4_address"] => {}

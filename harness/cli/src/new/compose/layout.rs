@@ -3,7 +3,8 @@
 use tribunal_history::NodeId;
 
 use super::found::Found;
-use super::products::{ETCD, REDIS, Tier};
+use super::front::REPLICA_WORDS;
+use super::products::{ETCD, PROXY, REDIS, Tier};
 use super::selection::Kind;
 use super::survey::Survey;
 use super::variables::free_name;
@@ -69,12 +70,14 @@ impl<'a> Layout<'a> {
                     name => take_name(&name, &mut taken),
                 };
                 let nodes = own.iter().map(|it| it.replicas).sum();
-                let votes = own[0].tier() != Tier::Router;
-                groups.push(Group { name, members: places, nodes, votes, serves: false });
+                groups.push(Group { name, members: places, nodes, votes: true, serves: false });
             }
         }
         let mut layout = Layout { members, groups, announces_locally: false };
         layout.choose_serving(found);
+        for at in 0..layout.groups.len() {
+            layout.groups[at].votes = !layout.is_stateless(&layout.groups[at]);
+        }
         layout.list_guesses(found);
         layout
     }
@@ -94,50 +97,16 @@ impl<'a> Layout<'a> {
                 .any(|it| it.survey.mentions(survey) || it.survey.depends_on(survey))
     }
 
-    fn first_of(&self, group: &Group) -> &Survey<'a> {
+    pub(super) fn first_of(&self, group: &Group) -> &Survey<'a> {
         self.members[group.members[0]].survey
-    }
-
-    fn uses(&self, user: &Group, used: &Group) -> bool {
-        self.members_of(user).iter().filter(|it| it.kind == Kind::Node).any(|user| {
-            let mut used = self.members_of(used).into_iter().map(|it| it.survey);
-            used.any(|it| user.survey.mentions(it) || user.survey.depends_on(it))
-        })
     }
 
     /// Lets clients connect to the group at the front.
     fn choose_serving(&mut self, found: &mut Found) {
-        let has_port = |group: &Group| self.members_of(group).iter().any(|it| it.port.is_some());
-        let has_back = |group: &Group| {
-            self.groups.iter().any(|it| it.name != group.name && self.uses(group, it))
-        };
-        let rank = |at: &usize| {
-            let group = &self.groups[*at];
-            let (members, first) = (self.members_of(group), self.first_of(group));
-            let is_behind = self.groups.iter().any(|it| {
-                let user = self.first_of(it);
-                // One container of an unknown image beside a well-known cluster is often a console.
-                let is_console = it.nodes == 1
-                    && user.product.is_none()
-                    && user.keys["build"].is_null()
-                    && first.is_known_server();
-                let is_front = may_lead(user) && !is_console;
-                it.name != group.name && is_front && has_port(it) && self.uses(it, group)
-            });
-            let publishes = members.iter().any(|it| it.survey.publishes());
-            // A single service that uses no other one is beside the cluster, not in front of it.
-            let is_involved = group.nodes > 1 || has_back(group);
-            let can_serve =
-                (members[0].kind == Kind::Node, has_port(group), may_lead(first), is_involved);
-            (can_serve, first.tier(), publishes, !is_behind, group.nodes, has_back(group))
-        };
-        let Some(at) = (0..self.groups.len()).rev().max_by_key(rank) else { return };
-        let front = &self.groups[at];
-        let is_application =
-            self.first_of(front).product.is_none() && has_back(front) && !self.uses(front, front);
-        let known = self.members_of(front).iter().find_map(|it| it.port);
+        let Some(at) = self.front() else { return };
+        let known = self.members_of(&self.groups[at]).iter().find_map(|it| it.port);
         let front = &mut self.groups[at];
-        (front.serves, front.votes) = (true, front.votes && !is_application);
+        front.serves = true;
         if known.is_none() {
             let guess = format!("no service has a port, so {FALLBACK_PORT} is a guess");
             found.guess(&front.name, &format!("{guess}; change it in `ports`"));
@@ -160,7 +129,16 @@ impl<'a> Layout<'a> {
                     || !first.keys["build"].is_null() && !other.keys["build"].is_null()
                     || group.nodes == 1 && it.nodes == 1
             };
+            let members = self.members_of(group);
+            let replicas = members.iter().filter(|it| has_word(it.survey.name, REPLICA_WORDS));
+            let is_unsure =
+                |it: &&Member<'_>| it.port.is_some_and(|port| !ports::is_sure(it.survey, port));
             let guesses = [
+                (members.iter().any(is_unsure), "the port is a guess; else change it in `ports`"),
+                (
+                    group.serves && (1..members.len()).contains(&replicas.count()),
+                    "clients also connect to the replicas, which may refuse writes",
+                ),
                 (group.members.len() > 1, "members of one cluster; else remove their `part-of`"),
                 (
                     self.groups.iter().filter(is_alike).count() > 1,
@@ -176,23 +154,31 @@ impl<'a> Layout<'a> {
 
     /// Built-in client that fits the serving group, unless that needs TLS.
     pub(super) fn builtin_client(&self) -> Option<(&'static str, &Member<'a>)> {
-        let member = self.members_of(self.groups.iter().find(|it| it.serves)?)[0];
+        let mut member = self.members_of(self.groups.iter().find(|it| it.serves)?)[0];
+        let is_proxied = member.survey.product == Some(PROXY);
+        if is_proxied {
+            // A proxy speaks the protocol of the only kind of server behind it.
+            let mut stores = self
+                .members
+                .iter()
+                .filter(|it| it.kind == Kind::Node && it.survey.tier() == Tier::Store);
+            member = stores
+                .next()
+                .filter(|first| stores.all(|it| it.survey.product == first.survey.product))?;
+        }
         let server = member.survey;
         let text = format!("{} {}\n{}", server.image, server.settings, server.mounted);
         let has = |parts: &[&str]| parts.iter().any(|it| text.contains(it));
+        let is_cluster = server.is_of_redis_cluster()
+            || self.members.iter().any(|it| it.survey.command.contains("--cluster create"));
         match server.product? {
             _ if has(&["tls-port", "https://"]) => None,
-            REDIS if has(&["cluster-enabled yes", "_NODES="]) => Some(("redis-cluster", member)),
+            REDIS if is_cluster => (!is_proxied).then_some(("redis-cluster", member)),
             REDIS => Some(("redis", member)),
             ETCD => Some(("etcd", member)),
             _ => None,
         }
     }
-}
-
-/// Whether a service can be the front of its system.
-fn may_lead(service: &Survey<'_>) -> bool {
-    service.tier() != Tier::Side && !has_word(service.name, "worker agent client")
 }
 
 /// Name that `system.toml` accepts, and that is not yet taken.

@@ -4,17 +4,18 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
+use super::inputs::named_files;
 use super::products::KAFKA;
 use super::selection::Kind;
 use super::service::Service;
-use super::survey::named_files;
 use super::toml::{list, quoted};
 use super::variables::free_name;
 use super::words::{base_name, has_word, is_listed};
 use super::yaml::{is_on, items, scalar};
 
 /// Words in the path of a folder that a server fills, and words that say the opposite.
-const DATA_WORDS: &str = "data datalog pgdata db configdb lib log logs storage bitnami mnesia";
+const DATA_WORDS: &str =
+    "data datalog pgdata db configdb lib log logs storage store bitnami mnesia wal";
 const INPUT_WORDS: &str = "etc conf config initdb scripts certs secrets plugins import";
 
 /// Endings of files that a server only reads at its first start.
@@ -39,9 +40,14 @@ impl Service<'_> {
                 self.note("keeps the time zone of its image");
                 continue;
             }
-            // Some images of Kafka ask the engine for their port, unless their listeners are given.
-            if base_name(target) == "docker.sock" && self.member.survey.product == Some(KAFKA) {
-                self.note("runs without the engine's socket, so it needs its advertised listeners");
+            if base_name(target) == "docker.sock" && self.member.survey.is_known_server() {
+                self.note(match self.member.survey.product {
+                    // Some of its images ask the engine for their port.
+                    Some(KAFKA) => {
+                        "runs without the engine's socket, so it needs its advertised listeners"
+                    }
+                    _ => "runs without the engine's socket",
+                });
                 continue;
             }
             match self.kind_of(mount) {

@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
 use tribunal_cluster::container::is_host_name;
+use tribunal_history::NodeId;
 
 use super::ports::{self, DOCKER_HOST};
+use super::products::CONSUL;
 use super::selection::Kind;
 use super::service::Service;
 use super::toml::{key, list, quoted};
-use super::words::{names_in, places_of};
+use super::words::{has_word, names_in, places_of};
 use super::yaml::{entries, is_on, items, scalar};
 
 impl Service<'_> {
@@ -17,6 +19,9 @@ impl Service<'_> {
     pub(super) fn network(&mut self) -> String {
         let survey = self.member.survey;
         let mut text = format!("hosts = {}\n", list(&self.hosts()));
+        if self.member.kind != Kind::Job {
+            text += "client-hosts = true\n";
+        }
         if let Some(name) = self.keys["hostname"].as_str().filter(|it| !it.is_empty()) {
             text += &format!("hostname = {}\n", quoted(name));
         }
@@ -43,7 +48,35 @@ impl Service<'_> {
             text.extend(published.iter().map(|it| format!("published.{} = {}\n", it.0, it.1)));
         }
         self.warn_of_outside_addresses();
+        self.warn_of_reach();
         text
+    }
+
+    fn warn_of_reach(&mut self) {
+        let survey = self.member.survey;
+        let others = self.layout.members.iter().map(|it| it.survey);
+        let apart: Vec<_> = others.filter(|it| !it.shares_network(survey)).collect();
+        if !apart.is_empty() || survey.networks().len() > 1 {
+            self.note("all networks become one");
+        }
+        for host in
+            survey.hosts.iter().filter(|host| apart.iter().any(|it| it.hosts.contains(host)))
+        {
+            self.note(&format!("the name {host} now leads to all of them; change it in `hosts`"));
+        }
+        let has_address = [&survey.settings, &survey.mounted].iter().any(|text| {
+            names_in(text).any(|it| has_word(it, "client addresses") && !survey.hosts.contains(&it))
+        });
+        if survey.product == Some(CONSUL)
+            && self.member.port == CONSUL.2
+            && !survey.command.is_empty()
+            && !has_address
+        {
+            self.note("Consul takes clients only from its own container; add `-client=0.0.0.0`");
+        }
+        if survey.hosts.iter().any(|it| it.parse::<NodeId>().is_ok()) {
+            self.note("keeps its host name, but results count the nodes n1, n2, … by their order");
+        }
     }
 
     fn is_of_service(&self, address: &str) -> bool {
@@ -72,14 +105,8 @@ impl Service<'_> {
         if self.keys["container_name"].is_null() {
             hosts.extend(["-", "_"].map(|it| [project, name, index].join(it)));
         }
-        let mut networks: Vec<_> = entries(&self.keys["networks"]).iter().map(|it| it.0).collect();
-        match networks.len() {
-            0 => networks.push("default"),
-            1 => {}
-            _ => self.note("all networks become one"),
-        }
         let short = hosts.clone();
-        for network in networks {
+        for network in survey.networks() {
             let keys = &self.config.resolved["networks"][network];
             let named = keys["name"].as_str().or(keys["external"]["name"].as_str());
             let named = named.or(is_on(&keys["external"]).then_some(network));

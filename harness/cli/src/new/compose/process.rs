@@ -73,6 +73,9 @@ impl Service<'_> {
             Some(line) => self.text(path, line).into_words(),
             None => self.text(path, &joined(written)),
         };
+        if text.is_cut {
+            self.note("the command ends at a sign such as `>` or `&&`; for a shell, write `sh -c`");
+        }
         if text.plain.matches(WORD_END).count() != items(resolved).len() {
             self.refuse(path, "a variable that may be secret is not one word; write a list");
         }

@@ -5,7 +5,9 @@ use super::words::{base_name, is_listed, words_of};
 /// Place of a server in its system. Clients prefer the later ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Tier {
-    /// Coordinates or extends other servers.
+    /// Extends other servers, which keep its state.
+    Addition,
+    /// Works behind the servers that take clients.
     Side,
     Store,
     /// Forwards requests, so that one node is enough.
@@ -21,6 +23,21 @@ pub(super) const KAFKA: Product = ("kafka redpanda", Tier::Store, Some(9092));
 pub(super) const ETCD: Product = ("etcd", Tier::Store, Some(2379));
 pub(super) const MONGOS: Product = ("mongos", Tier::Router, Some(27017));
 pub(super) const MONGO: Product = ("mongo mongod mongodb", Tier::Store, Some(27017));
+pub(super) const CONSUL: Product = ("consul", Tier::Store, Some(8500));
+pub(super) const POSTGRES: Product = (
+    "postgres postgresql postgis pgvector timescaledb citus patroni spilo",
+    Tier::Store,
+    Some(5432),
+);
+pub(super) const MYSQL: Product =
+    ("mysql mysqld mariadb mariadbd galera xtradb percona pxc", Tier::Store, Some(3306));
+pub(super) const PROXY: Product = (
+    "haproxy nginx openresty envoy traefik caddy pgpool pgbouncer pgcat pgdog odyssey maxscale \
+     router mysqlrouter mycat vtgate chproxy twemproxy nutcracker predixy mcrouter proxy lb \
+     balancer loadbalancer gateway",
+    Tier::Router,
+    None,
+);
 
 const PRODUCTS: &[Product] = &[
     REDIS,
@@ -28,17 +45,17 @@ const PRODUCTS: &[Product] = &[
     ETCD,
     MONGOS,
     MONGO,
-    ("postgres postgresql postgis timescaledb citus patroni spilo", Tier::Store, Some(5432)),
-    ("mysql mysqld mariadb mariadbd galera xtradb percona", Tier::Store, Some(3306)),
+    POSTGRES,
+    MYSQL,
     ("cassandra scylla scylladb", Tier::Store, Some(9042)),
-    ("cockroach", Tier::Store, Some(26257)),
+    ("cockroach cockroachdb", Tier::Store, Some(26257)),
     ("elasticsearch opensearch", Tier::Store, Some(9200)),
     KAFKA,
     ("rabbitmq", Tier::Store, Some(5672)),
     ("nats", Tier::Store, Some(4222)),
-    ("emqx vernemq", Tier::Store, Some(1883)),
-    ("consul", Tier::Store, Some(8500)),
-    ("vault", Tier::Store, Some(8200)),
+    ("emqx vernemq hivemq", Tier::Store, Some(1883)),
+    CONSUL,
+    ("vault openbao", Tier::Store, Some(8200)),
     ("minio", Tier::Store, Some(9000)),
     ("clickhouse", Tier::Store, Some(8123)),
     ("couchdb", Tier::Store, Some(5984)),
@@ -51,25 +68,44 @@ const PRODUCTS: &[Product] = &[
     ("solr", Tier::Store, Some(8983)),
     ("zookeeper", Tier::Side, Some(2181)),
     ("keeper", Tier::Side, Some(9181)),
-    ("registry connect rest ksqldb ksql logstash apm", Tier::Side, None),
+    ("pd", Tier::Side, Some(2379)),
+    ("tikv", Tier::Side, Some(20160)),
+    ("ybmaster", Tier::Side, Some(7100)),
+    ("bookie bookkeeper", Tier::Side, Some(3181)),
+    ("mqnamesrv namesrv", Tier::Side, Some(9876)),
+    ("nsqlookupd", Tier::Side, Some(4160)),
+    ("mgmd", Tier::Side, Some(1186)),
+    ("neo memgraph", Tier::Store, Some(7687)),
+    ("pulsar", Tier::Store, Some(6650)),
+    ("mqbroker", Tier::Store, Some(10911)),
+    ("nsqd", Tier::Store, Some(4150)),
+    ("couchbase", Tier::Store, Some(8091)),
+    ("arangodb arangod", Tier::Store, Some(8529)),
+    ("rethinkdb", Tier::Store, Some(28015)),
+    ("aerospike", Tier::Store, Some(3000)),
+    ("crate", Tier::Store, Some(4200)),
+    ("ignite", Tier::Store, Some(10800)),
+    ("typesense", Tier::Store, Some(8108)),
+    ("nomad", Tier::Store, Some(4646)),
+    ("zeebe", Tier::Store, Some(26500)),
+    ("artemis activemq", Tier::Store, Some(61616)),
+    ("jobmanager", Tier::Store, Some(8081)),
+    ("ndbd ndbmtd", Tier::Side, None),
+    ("registry connect rest ksqldb ksql logstash apm mirrormaker", Tier::Addition, None),
     ("tidb", Tier::Router, Some(4000)),
     ("proxysql", Tier::Router, Some(6033)),
-    (
-        "haproxy nginx envoy traefik caddy pgpool pgbouncer pgcat maxscale router",
-        Tier::Router,
-        None,
-    ),
+    PROXY,
 ];
 
 /// Usual ports of peers, metrics and consoles, which no client of a well-known server uses.
-pub(super) const SIDE_PORTS: [u16; 27] = [
+pub(super) const SIDE_PORTS: [u16; 28] = [
     22, 443, 1936, 2380, 2888, 3888, 4369, 4444, 4567, 4568, 6032, 6222, 7199, 8008, 8222, 8300,
-    8301, 8404, 8600, 9300, 9600, 9999, 15672, 15692, 16379, 18083, 25672,
+    8301, 8400, 8404, 8600, 9300, 9600, 9999, 15672, 15692, 16379, 18083, 25672,
 ];
 
 /// Last words of an image's name that name an edition.
 const EDITIONS: &str = "server cluster stack node alpine ubuntu debian community enterprise oss \
-    native ha repmgr sharded docker master slave primary replica";
+    native ha repmgr sharded docker master slave primary replica standby secondary ce ee bin";
 
 /// Name of an image without its registry, owner and tag.
 pub(super) fn short_name(image: &str) -> &str {
@@ -78,7 +114,10 @@ pub(super) fn short_name(image: &str) -> &str {
 
 /// Server that an image or a program is named after.
 pub(super) fn named(name: &str) -> Option<Product> {
-    let mut words = words_of(short_name(name)).into_iter();
-    let last = words.rfind(|it| !is_listed(EDITIONS, it) && it.parse::<u64>().is_err())?;
+    // In these names, `master` and `proxy` do not have their usual meaning.
+    let name = short_name(name).replace("yb-master", "ybmaster").replace("rest-proxy", "rest");
+    let is_telling =
+        |it: &String| it.len() > 1 && !is_listed(EDITIONS, it) && it.parse::<u64>().is_err();
+    let last = words_of(&name).into_iter().rfind(is_telling)?;
     PRODUCTS.iter().copied().find(|it| is_listed(it.0, &last))
 }

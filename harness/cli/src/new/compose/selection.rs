@@ -3,26 +3,28 @@
 use super::ComposeArgs;
 use super::config::Config;
 use super::found::Found;
-use super::grouping::stem;
+use super::grouping::{has_siblings, stem};
+use super::outsiders::is_observer;
 use super::products::short_name;
 use super::survey::Survey;
 use super::words::{base_name, has_word, is_listed, words_of};
-use super::yaml::{entries, items, scalar};
+use super::yaml::{entries, items};
 use crate::exit::{Exit, Failure};
 
 /// Words in the names of services that prepare others.
 const JOB_WORDS: &str = "init initializer initialize initiate initiator initdb setup create \
     createbucket createbuckets migrate migration migrations configure configurator provision \
     creator activator gen generate certgen seeder flyway liquibase \
-    cert certs";
+    cert certs migrator configurer provisioner bootstrapper initialization initialiser keygen";
 
 /// Words that say the same of a service that starts last. The first member may have them too.
-const LATE_JOB_WORDS: &str = "seed bootstrap shell cli load loader import";
+const LATE_JOB_WORDS: &str = "seed bootstrap shell cli load loader import starter helper";
 
 /// Programs that end after their work.
 const TOOLS: &str = "redis-cli valkey-cli redis-trib.rb mongo mongosh mongoimport mongorestore \
     mysql mysqlsh cqlsh etcdctl mc curl kafka-topics kafka-topics.sh openssl chown chmod echo \
-    true psql";
+    true psql pg_isready mysqladmin mariadb ysqlsh clickhouse-client wget cub kafka-configs \
+    kafka-configs.sh kafka-acls kafka-acls.sh";
 
 /// Commands that only accompany the work of a script.
 const SHELL_COMMANDS: &str =
@@ -31,15 +33,25 @@ const SHELL_COMMANDS: &str =
 /// Words of a script that stand before a command.
 const SHELL_PREFIXES: &str = "sh bash -c -ec -e until while do if then else ! exec";
 
-/// Words in the names of dashboards and monitors.
-const OBSERVER_WORDS: &str = "grafana prometheus alertmanager pushgateway exporter cadvisor jaeger \
-    zipkin kibana dashboard dashboards ui gui webui adminer phpmyadmin pgadmin redisinsight \
-    commander kafdrop akhq kowl cmak cerebro portainer zoonavigator nsqadmin etcdkeeper \
-    insight metricbeat filebeat promtail visualizer vision metabase phpldapadmin";
+/// Parts of the commands that form a cluster or fill it.
+const SETUP_COMMANDS: [&str; 12] = [
+    "--cluster create",
+    "rs.initiate",
+    "sh.addShard",
+    "dba.createCluster",
+    "CHANGE MASTER",
+    "CHANGE REPLICATION",
+    "citus_add_node",
+    "initialize-cluster-metadata",
+    "kafka-topics",
+    "topic create",
+    "CREATE KEYSPACE",
+    "_cluster_setup",
+];
 
-/// Images of the same kind whose names have only ordinary words.
-const OBSERVER_IMAGES: &str = "mongo-express kafka-manager console conduktor-console \
-    cp-enterprise-control-center management-center elasticsearch-head all-in-one";
+/// Words of the commands that start a server.
+const SERVER_COMMANDS: &str = "redis-server valkey-server mongod mongos mysqld mariadbd run run.sh \
+    docker-entrypoint.sh entrypoint.sh kafka-server-start.sh kafka-server-start";
 
 /// Part of a service in a test.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -83,36 +95,6 @@ pub(super) fn enabled(
     Ok(names)
 }
 
-/// Removes dashboards and monitors that nothing needs, since faults there would test nothing.
-pub(super) fn drop_observers(all: &mut Vec<Survey<'_>>, args: &ComposeArgs, found: &mut Found) {
-    let is_named = |name| args.as_node.iter().chain(&args.as_job).any(|it| it == name);
-    let mut kept: Vec<_> =
-        all.iter().map(|it| is_named(it.name) || !is_observer(it, all)).collect();
-    while let Some(next) = (0..all.len()).find(|&at| {
-        let needs = |it: &Survey<'_>| it.depends_on(&all[at]) || it.mentions(&all[at]);
-        !kept[at] && all.iter().zip(&kept).any(|(it, is_kept)| *is_kept && needs(it))
-    }) {
-        kept[next] = true;
-    }
-    let mut kept = kept.into_iter();
-    for service in all.extract_if(.., |_| kept.next() == Some(false)) {
-        found.guess(service.name, "left out as a dashboard or monitor; else give --as-node");
-    }
-}
-
-fn is_observer(service: &Survey<'_>, all: &[Survey<'_>]) -> bool {
-    let looks_so = |it: &Survey<'_>| {
-        let image = short_name(scalar(&it.keys["image"]));
-        let names = [it.name, image, it.program.unwrap_or_default()];
-        is_listed(OBSERVER_IMAGES, image) || names.iter().any(|it| has_word(it, OBSERVER_WORDS))
-    };
-    // Several of a kind are a cluster themselves.
-    let alike = all.iter().filter(|it| it.image == service.image && looks_so(it));
-    looks_so(service)
-        && !all.iter().all(looks_so)
-        && (alike.count() == 1 && service.replicas == 1 || has_word(&service.image, "exporter"))
-}
-
 pub(super) fn kind_of(
     service: &Survey<'_>,
     all: &[Survey<'_>],
@@ -129,12 +111,20 @@ pub(super) fn kind_of(
         return Kind::Job;
     }
     let may_assist = !service.publishes() && service.replicas == 1 && all.len() > 1;
-    let prepares = may_assist && (prepares(service) || prepares_last(service, all));
-    let stays = ["tail -f", "tail -F", "sleep inf"].iter().any(|it| service.command.contains(it));
+    // The first member may be called `db-init`, but nobody joins a job.
+    let is_joined = all
+        .iter()
+        .any(|it| it.image == service.image && it.work == service.work && it.mentions(service));
+    let prepares = may_assist && !is_joined && (prepares(service) || prepares_last(service, all));
+    let stays = keeps_waiting(service);
     let shares = items(&service.keys["volumes"])
         .iter()
         .any(|mount| all.iter().filter_map(|it| it.mount_of(&mount["source"])).count() > 1);
-    let only_waits = may_assist && service.program.is_some_and(|it| is_listed("tail sleep", it));
+    let is_last = all.iter().any(|it| service.depends_on(it))
+        && !all.iter().any(|it| it.depends_on(service) || it.mentions(service));
+    let only_waits = may_assist
+        && (service.program.is_some_and(|it| is_listed("tail sleep", it))
+            || stays && is_last && !has_siblings(service, all));
     if prepares && !stays && !only_waits && (shares || !is_awaited("service_healthy")) {
         found.guess(service.name, "a job, which must end before the load; else give --as-node");
         Kind::Job
@@ -149,8 +139,24 @@ pub(super) fn kind_of(
     }
 }
 
+/// Whether its command never ends, although it is no server.
+pub(super) fn keeps_waiting(service: &Survey<'_>) -> bool {
+    let has = |parts: &[&str]| parts.iter().any(|it| service.command.contains(it));
+    has(&["tail -f", "tail -F", "sleep inf"])
+        || has(&["while true", "while :"]) && !has(&["break", "exit"])
+}
+
+/// Whether its command or script sets a cluster up, and starts no server.
+fn only_sets_up(service: &Survey<'_>) -> bool {
+    let script = if service.command.contains(".sh") { &service.mounted } else { "" };
+    let text = format!("{}\n{script}", service.command);
+    SETUP_COMMANDS.iter().any(|it| text.contains(it))
+        && !text.contains("$@")
+        && !text.split_whitespace().any(|it| it == "&" || is_listed(SERVER_COMMANDS, base_name(it)))
+}
+
 /// Whether its name or its command says that it prepares other services.
-fn prepares(service: &Survey<'_>) -> bool {
+pub(super) fn prepares(service: &Survey<'_>) -> bool {
     let program = |line: &'_ str| {
         let mut words = line.split_whitespace().map(base_name);
         words.find(|it| !is_listed(SHELL_PREFIXES, it)).map(String::from)
@@ -160,6 +166,8 @@ fn prepares(service: &Survey<'_>) -> bool {
     let mut programs: Vec<_> = script.split([';', '&', '|', '\n']).filter_map(program).collect();
     programs.retain(|it| !is_listed(SHELL_COMMANDS, it));
     has_word(service.name, JOB_WORDS)
+        || only_sets_up(service)
+        || is_listed("mc curl flyway liquibase migrate", short_name(&service.image))
         || service.command.contains("cockroach init") && !service.command.contains(" start")
         || words_of(service.name).iter().any(|it| it.ends_with("setup") || it.ends_with("init"))
         || service.program.is_some_and(|it| is_listed(TOOLS, it) || it == "init")
@@ -167,7 +175,7 @@ fn prepares(service: &Survey<'_>) -> bool {
 }
 
 /// Whether it starts last, and its name or that of its script says that it sets up.
-fn prepares_last(service: &Survey<'_>, all: &[Survey<'_>]) -> bool {
+pub(super) fn prepares_last(service: &Survey<'_>, all: &[Survey<'_>]) -> bool {
     let earlier = all.iter().filter(|it| service.depends_on(it)).count();
     let script = service.command.split_whitespace().last().filter(|it| it.ends_with(".sh"));
     let runs_setup = earlier > 1 && script.is_some_and(|it| has_word(base_name(it), JOB_WORDS));

@@ -11,8 +11,11 @@ use super::layout::{Group, Layout, Member};
 use super::ports;
 use super::selection::Kind;
 use super::toml::{key, list, quoted};
-use super::words::is_listed;
+use super::words::{has_word, is_listed};
 use super::yaml::{entries, scalar};
+
+/// Parts of the settings by which a member forms its cluster.
+const FORMING_COMMANDS: [&str; 3] = ["rs.initiate", "--cluster create", "CLUSTER_CREATOR"];
 
 /// A service during its translation.
 pub(super) struct Service<'a> {
@@ -39,6 +42,13 @@ impl<'a> Service<'a> {
         let written = &config.written["services"][name];
         let mut service = Service { config, layout, member, name, keys, written, found, container };
         service.check_keys(&[], keys);
+        if keys["image"].is_null() {
+            let guess = match config.image_separator {
+                '_' => "its image is named as Compose 1 builds it; else change `image`",
+                _ => "its image is named as Compose 2 builds it; else change `image`",
+            };
+            service.found.guess(name, guess);
+        }
         service.settings();
         service.mounts();
         service
@@ -52,7 +62,7 @@ impl<'a> Service<'a> {
         if survey.replicas > 1 {
             text += &format!("nodes = {}\n", survey.replicas);
         }
-        if group.nodes > 1 {
+        if group.nodes > 1 || !group.votes {
             text += &format!("votes = {}  # whether the group needs a majority\n", group.votes);
         }
         if self.member.kind == Kind::Bystander {
@@ -167,12 +177,20 @@ impl<'a> Service<'a> {
     fn warn_of_missing_setup(&mut self, group: &Group) {
         let members = self.layout.members_of(group);
         let is_apart = !members.iter().any(|a| members.iter().any(|b| a.survey.mentions(b.survey)));
-        let needs_command = self.member.survey.image.contains("cockroach");
+        let survey = self.member.survey;
+        let forms = members
+            .iter()
+            .map(|it| it.survey)
+            .flat_map(|it| [&it.settings, &it.mounted, &it.health_check])
+            .any(|text| FORMING_COMMANDS.iter().any(|it| text.contains(it)));
+        let needs_command = has_word(&survey.image, "cockroach vault")
+            || survey.is_of_redis_cluster()
+            || survey.setting("repl set").is_some();
         let has_help = self.layout.members.iter().any(|it| {
             let is_outside = members.iter().all(|own| own.table != it.table);
-            it.kind == Kind::Job || is_outside && self.member.survey.mentions(it.survey)
+            it.kind == Kind::Job || is_outside && !needs_command && survey.mentions(it.survey)
         });
-        if group.nodes > 1 && group.votes && (is_apart || needs_command) && !has_help {
+        if group.nodes > 1 && group.votes && (is_apart || needs_command) && !has_help && !forms {
             let guess =
                 "the nodes join by themselves; if you run a command for that, add a [[step]]";
             self.found.guess(&group.name, guess);
@@ -192,6 +210,8 @@ impl<'a> Service<'a> {
             ("shm_size", "shm", parse_memory),
         ];
         for (short, name, parse) in limits {
+            // Unlike Compose, a folder limits these by default.
+            let mut limit = is_listed("memory pids", name).then(|| "unlimited".to_owned());
             for path in [&[short][..], &["deploy", "resources", "limits", name]] {
                 let value = scalar(path.iter().fold(self.keys, |keys, key| &keys[key]));
                 let value = match value.parse::<f64>() {
@@ -201,11 +221,12 @@ impl<'a> Service<'a> {
                     _ => mebibytes(value).unwrap_or_default(),
                 };
                 match parse(&value) {
-                    Ok(_) => self.container += &format!("{name} = {}\n", quoted(&value)),
+                    Ok(_) => limit = Some(value),
                     Err(reason) => self.refuse(path, reason),
                 }
                 break;
             }
+            self.container.extend(limit.map(|it| format!("{name} = {}\n", quoted(&it))));
         }
         for (name, limit) in entries(&self.keys["ulimits"]) {
             match ["soft", "hard"].map(|it| scalar(limit.get(it).unwrap_or(limit)).parse::<i64>()) {

@@ -1,19 +1,17 @@
 //! Facts about a service from which the import guesses.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
 use super::config::Config;
-use super::loader::read_text;
-use super::products::{self, MONGO, MONGOS, Product, SENTINEL, Tier};
+use super::inputs;
+use super::products::{self, CONSUL, KAFKA, MONGO, MONGOS, Product, SENTINEL, Tier};
 use super::words::{base_name, has_word, is_listed, names_in, words_of};
 use super::yaml::{entries, items, scalar};
 
-/// Number of mounted files of a service that are searched, and the largest size of one.
-const SEARCHED_FILES_MAX: usize = 32;
-const SEARCHED_BYTES_MAX: u64 = 256 << 10;
+/// Number of hosts that are taken from a range such as `db{1...4}`.
+const RANGE_HOSTS_MAX: usize = 64;
 
 /// Programs that only start another one.
 const WRAPPERS: &str = "sh bash ash env exec tini dumb-init gosu";
@@ -35,11 +33,15 @@ pub(super) struct Survey<'a> {
     pub(super) command: String,
     /// First word of the command, unless that is a flag, a shell or a script.
     pub(super) program: Option<&'a str>,
+    /// Program that its command or script runs last, with the next word unless that is a flag.
+    pub(super) work: Vec<String>,
+    pub(super) health_check: String,
     pub(super) product: Option<Product>,
+    tier: Tier,
     pub(super) dockerfile: String,
     /// Command and variables, one in a line.
     pub(super) settings: String,
-    /// Lines of the files that it mounts singly or names, without comments.
+    /// Lines of its configuration files and scripts, without comments.
     pub(super) mounted: String,
     /// Names in the values of both.
     named: BTreeSet<String>,
@@ -51,7 +53,8 @@ impl<'a> Survey<'a> {
         let words = ["entrypoint", "command"].iter().flat_map(|it| items(&keys[it])).map(scalar);
         let words: Vec<_> = words.collect();
         let program = words.first().map(|it| base_name(it));
-        let program = program.filter(|it| !is_listed(WRAPPERS, it) && !it.contains(['.', ' ']));
+        let program =
+            program.filter(|it| !is_listed(WRAPPERS, it) && !it.contains(['.', ' ', ':']));
         let (command, networks) = (words.join(" "), entries(&keys["networks"]));
         let variables = entries(&keys["environment"]).into_iter();
         let variables: String =
@@ -59,13 +62,15 @@ impl<'a> Survey<'a> {
         let aliases = networks.iter().flat_map(|(_, it)| items(&it["aliases"]));
         let others = aliases.chain([&keys["container_name"], &keys["hostname"]]).map(scalar);
         let settings = format!("{command}{variables}");
-        let mounted = mounted_text(keys, &settings);
+        let dockerfile = inputs::dockerfile(config, &keys["build"]).unwrap_or_default();
+        let mounted = inputs::text(config, keys, &settings, &dockerfile);
+        let check: Vec<_> = items(&keys["healthcheck"]["test"]).iter().map(scalar).collect();
         let arguments = words.iter().skip(usize::from(program.is_some())).copied();
         // A user or a database is often named like a service.
         let values = entries(&keys["environment"]).into_iter();
         let values = values.filter(|it| !ACCOUNT_ENDINGS.split(' ').any(|end| it.0.ends_with(end)));
         let texts = arguments.chain(values.map(|it| scalar(it.1))).chain([&*mounted]);
-        let named = texts.flat_map(names_in).map(String::from);
+        let named = texts.chain(check.iter().copied()).flat_map(hosts_in);
         let replicas = keys["deploy"]["replicas"].as_str().or(keys["scale"].as_str());
         let image = keys["image"].as_str().filter(|it| !it.is_empty());
         let mut survey = Survey {
@@ -77,16 +82,24 @@ impl<'a> Survey<'a> {
             ),
             replicas: replicas.and_then(|it| it.parse().ok()).unwrap_or(1),
             hosts: [name].into_iter().chain(others).filter(|it| !it.is_empty()).collect(),
-            addresses: networks.iter().filter_map(|(_, it)| it["ipv4_address"].as_str()).collect(),
+            addresses: networks
+                .iter()
+                .map(|it| scalar(&it.1["ipv4_address"]))
+                .filter(|it| !it.is_empty())
+                .collect(),
             program: program.filter(|_| !command.starts_with('-')),
             product: None,
-            dockerfile: dockerfile(config, &keys["build"]).unwrap_or_default(),
+            tier: Tier::Store,
+            dockerfile,
+            work: work(&command),
+            health_check: check.join(" "),
             named: named.collect(),
             command,
             settings,
             mounted,
         };
         survey.product = survey.find_product();
+        survey.tier = survey.find_tier();
         survey
     }
 
@@ -94,7 +107,29 @@ impl<'a> Survey<'a> {
         let runs = |list| self.command.split_whitespace().any(|it| is_listed(list, base_name(it)));
         let images =
             [scalar(&self.keys["image"])].into_iter().chain(self.instructions("FROM").last());
-        let product = self.program.into_iter().chain(images).find_map(products::named);
+        let mut run = self
+            .work
+            .iter()
+            .rev()
+            .filter(|it| !it.contains(['.', ':']))
+            .filter_map(|it| products::named(it));
+        let of_work = run.find(|it| it.1 != Tier::Addition);
+        let of_image = self.program.into_iter().chain(images).find_map(products::named);
+        let of_settings = self.keys["environment"].get("KAFKA_ADVERTISED_LISTENERS").map(|_| KAFKA);
+        // The image of a store often also has its proxy and its coordinator.
+        let of_name = products::named(self.name).filter(|named| {
+            let is_changed = !self.command.is_empty() || !self.dockerfile.is_empty();
+            !(*named == SENTINEL && has_word(self.name, "master slave primary replica"))
+                && of_image.is_none_or(|it| {
+                    is_changed && it != MONGO && it.1 == Tier::Store && named.1 != Tier::Store
+                })
+        });
+        let product = of_image
+            .filter(|it| it.1 == Tier::Router)
+            .or(of_work)
+            .or(of_name)
+            .or(of_image)
+            .or(of_settings);
         if runs("--sentinel redis-sentinel valkey-sentinel")
             || product == Some(products::REDIS)
                 && has_word(self.name, "sentinel")
@@ -102,7 +137,9 @@ impl<'a> Survey<'a> {
         {
             return Some(SENTINEL);
         }
-        let is_router = runs("mongos") || has_word(self.name, "mongos router");
+        let is_router = runs("mongos")
+            || has_word(self.name, "mongos router")
+            || self.setting("sharding mode") == Some("mongos");
         if product == Some(MONGO) && is_router { Some(MONGOS) } else { product }
     }
 
@@ -118,18 +155,85 @@ impl<'a> Survey<'a> {
     }
 
     pub(super) fn tier(&self) -> Tier {
-        let is_controller = self.setting("process roles") == Some("controller");
-        if is_controller { Tier::Side } else { self.product.map_or(Tier::Store, |it| it.1) }
+        self.tier
+    }
+
+    fn find_tier(&self) -> Tier {
+        if self.product == Some(CONSUL) && self.is_voter() == Some(false) {
+            Tier::Addition
+        } else if self.setting("process roles") == Some("controller")
+            || self.setting("node roles").is_some_and(|it| is_listed("master cluster_manager", it))
+        {
+            Tier::Side
+        } else {
+            self.product.map_or(Tier::Store, |it| it.1)
+        }
+    }
+
+    /// Whether it takes part in elections, for servers whose settings say that.
+    pub(super) fn is_voter(&self) -> Option<bool> {
+        if self.product != Some(CONSUL) {
+            return self.setting("process roles").map(|it| it.contains("controller"));
+        }
+        let words: Vec<_> = names_in(&self.settings).chain(names_in(&self.mounted)).collect();
+        let is_server = words
+            .iter()
+            .any(|it| is_listed("-server --server -dev", it) || it.contains("bootstrap"))
+            || words.windows(2).any(|it| it == ["server", "true"])
+            || has_word(self.name, "server");
+        let joins = words.contains(&"agent") && words.iter().any(|it| it.ends_with("join"));
+        (is_server || joins).then_some(is_server)
+    }
+
+    /// Flags and variables with their values.
+    pub(super) fn pairs(&self) -> Vec<(&str, &str)> {
+        let flags: Vec<_> =
+            self.command.split([' ', '=', '\n']).filter(|it| !it.is_empty()).collect();
+        let flags = flags.windows(2).filter(|it| it[0].starts_with('-'));
+        let flags = flags.map(|it| (it[0], it[1].trim_matches(['"', '\'', ';'])));
+        let variables = entries(&self.keys["environment"]).into_iter();
+        flags.chain(variables.map(|it| (it.0, scalar(it.1).trim()))).collect()
     }
 
     /// Value of the first flag or variable whose name ends with these words.
     pub(super) fn setting(&self, ending: &str) -> Option<&str> {
         let ending = words_of(ending);
-        let flags: Vec<_> = self.command.split([' ', '=']).filter(|it| !it.is_empty()).collect();
-        let flags = flags.windows(2).filter(|it| it[0].starts_with('-')).map(|it| (it[0], it[1]));
-        let variables =
-            entries(&self.keys["environment"]).into_iter().map(|it| (it.0, scalar(it.1)));
-        flags.chain(variables).find(|it| words_of(it.0).ends_with(&ending)).map(|it| it.1.trim())
+        self.pairs().into_iter().find(|it| words_of(it.0).ends_with(&ending)).map(|it| it.1)
+    }
+
+    /// Value that its files give one of these keys, if they agree on it.
+    pub(super) fn configured(&self, keys: &str) -> Option<&str> {
+        let mut values = self.mounted.lines().map(names_in).filter_map(|mut words| {
+            words.next().filter(|it| is_listed(keys, it)).and_then(|_| words.next())
+        });
+        values.next().filter(|first| values.all(|it| it == *first))
+    }
+
+    /// Whether this host is the service itself, when the service names it.
+    pub(super) fn is_at(&self, host: &str) -> bool {
+        host.is_empty()
+            || is_listed("0.0.0.0 localhost 127.0.0.1 [::] * +", host)
+            || self.hosts.iter().chain(&self.addresses).any(|it| *it == host)
+    }
+
+    pub(super) fn networks(&self) -> Vec<&'a str> {
+        let names: Vec<_> = entries(&self.keys["networks"]).iter().map(|it| it.0).collect();
+        if names.is_empty() { vec!["default"] } else { names }
+    }
+
+    pub(super) fn shares_network(&self, other: &Survey<'_>) -> bool {
+        self.networks().iter().any(|it| other.networks().contains(it))
+    }
+
+    pub(super) fn is_of_redis_cluster(&self) -> bool {
+        let enabled =
+            self.setting("cluster enabled").or_else(|| self.configured("cluster-enabled"));
+        self.product == Some(products::REDIS)
+            && (enabled == Some("yes")
+                || [&self.settings, &self.mounted, &self.dockerfile]
+                    .iter()
+                    .any(|it| it.contains("cluster-enabled yes"))
+                || self.settings.contains("_NODES="))
     }
 
     /// Whether its settings or files contain a name or address of another service.
@@ -157,30 +261,27 @@ impl<'a> Survey<'a> {
     }
 }
 
-fn dockerfile(config: &Config, build: &Value) -> Option<String> {
-    let context = config.folder.join(build.as_object().map(|_| scalar(&build["context"]))?);
-    read_text(&context.join(build["dockerfile"].as_str().unwrap_or("Dockerfile"))).ok()
+fn work(command: &str) -> Vec<String> {
+    let script = command.replace("\\\n", " ").replace(">&", ">");
+    // A line that begins with a flag continues the one before.
+    let mut lines = script.rsplit([';', '&', '\n']).map(str::trim);
+    let last = lines.find(|it| !it.is_empty() && !it.starts_with('-')).unwrap_or_default();
+    let words = last.split_whitespace().map(base_name);
+    let words = words.skip_while(|it| is_listed(WRAPPERS, it) || is_listed("-c -ec --", it));
+    words.take(2).take_while(|it| !it.starts_with('-')).map(String::from).collect()
 }
 
-/// Files in a mounted folder that the settings name, as paths from that folder.
-pub(super) fn named_files(mount: &Value, settings: &str) -> BTreeSet<PathBuf> {
-    let words = settings.split(|c: char| c.is_whitespace() || "=\"';,".contains(c)).map(Path::new);
-    let paths = words.map(|it| it.strip_prefix(scalar(&mount["target"])).unwrap_or(it));
-    let is_inside = |it: &&Path| it.is_relative() && it.iter().all(|part| part != "..");
-    let source = Path::new(scalar(&mount["source"]));
-    paths.filter(is_inside).filter(|it| source.join(it).is_file()).map(PathBuf::from).collect()
-}
-
-fn mounted_text(keys: &Value, settings: &str) -> String {
-    let binds = items(&keys["volumes"]).iter().filter(|it| it["type"] == "bind");
-    let paths = binds.flat_map(|mount| {
-        let source = Path::new(scalar(&mount["source"]));
-        named_files(mount, settings).into_iter().map(|it| source.join(it)).chain([source.into()])
-    });
-    // Files of the kernel have no size, and reading one may never end.
-    let is_small = |it: std::fs::Metadata| (1..=SEARCHED_BYTES_MAX).contains(&it.len());
-    let paths = paths.filter(|it| it.metadata().is_ok_and(is_small));
-    let texts: Vec<_> = paths.flat_map(|it| read_text(&it)).take(SEARCHED_FILES_MAX).collect();
-    let lines = texts.iter().flat_map(|it| it.lines()).map(str::trim);
-    lines.filter(|it| !it.starts_with('#')).flat_map(|it| [it, "\n"]).collect()
+/// Names in a text, and the hosts of MinIO's ranges.
+fn hosts_in(text: &str) -> Vec<String> {
+    let range = |part: &str| {
+        let (name, rest) = part.split_once('{')?;
+        let (first, last) = rest.split_once('}')?.0.split_once("...")?;
+        let numbers = (first.parse::<u16>().ok()?..=last.parse().ok()?).take(RANGE_HOSTS_MAX);
+        Some(
+            numbers
+                .map(|it| format!("{name}{it:0width$}", width = first.len()))
+                .collect::<Vec<_>>(),
+        )
+    };
+    names_in(text).map(String::from).chain(text.split('/').filter_map(range).flatten()).collect()
 }

@@ -2,6 +2,7 @@
 
 mod guesses;
 mod reading;
+mod secrets;
 
 use super::*;
 
@@ -98,7 +99,7 @@ fn keys_keep_their_meaning() {
             "app: `deploy.endpoint_mode` is ignored",
         ],
     );
-    assert!(!text.contains("pids"), "{text}");
+    assert_eq!(text.matches("pids = \"unlimited\"").count(), 4, "{text}");
 }
 
 #[test]
@@ -200,4 +201,30 @@ fn all_refused_keys_are_listed_with_their_lines() {
             "c.yml:6: `volumes: /v` of a: nodes get no sockets",
         ],
     );
+}
+
+#[test]
+fn volumes_with_one_name_are_shared() {
+    let yaml = "services:
+  a: {image: a, volumes: ['x:/x', 'z:/z']}
+  b: {image: b, volumes: ['y:/y']}
+volumes: {x: {name: one}, y: {name: one}, z: }";
+    let parts = [r#"shared."/x" = "x""#, r#"shared."/y" = "x""#, r#"volumes = ["/z"]"#];
+    assert_has(&Project::new(yaml, &[]).text(), &parts);
+}
+
+#[test]
+fn services_on_separate_networks_are_no_cluster() {
+    let yaml = "services:
+  db1: {image: a, networks: {left: {aliases: [db]}}}
+  db2: {image: a, networks: {right: {aliases: [db]}}}";
+    let parts = ["db1: 1 of", "db1, db2: all networks become one", "the name db now leads"];
+    assert_has(&Project::new(yaml, &[]).text(), &parts);
+}
+
+#[test]
+fn a_command_ends_only_at_an_operator_and_with_a_note() {
+    let yaml = "services: {a: {image: a, command: run b;c >d 2>/dev/null}}";
+    let parts = [r#"args = ["run", "b;c", ">d"]"#, "a: the command ends at"];
+    assert_has(&Project::new(yaml, &[]).text(), &parts);
 }

@@ -1,9 +1,9 @@
 //! Texts of a Compose file, with variables such as `${PORT:-80}`.
 
 pub(super) use tribunal_runner::unstable::passwords::WORD_END;
-use tribunal_runner::unstable::passwords::{find_passwords, is_secret_name};
 
 use super::environment::Environment;
+use super::secrets;
 
 /// Limits for the variables of one text.
 const NESTING_MAX: usize = 16;
@@ -19,6 +19,8 @@ pub(super) struct Text {
     pub(super) plain: String,
     /// One for each [`VARIABLE`], in order.
     pub(super) variables: Vec<Variable>,
+    /// Whether [`Text::into_words`] left out an operator of a shell, and all after it.
+    pub(super) is_cut: bool,
 }
 
 /// Use of a variable.
@@ -44,7 +46,7 @@ impl Variable {
 impl Text {
     /// Text without variables.
     pub(super) fn literal(text: &str) -> Text {
-        Text { plain: text.into(), variables: Vec::new() }
+        Text { plain: text.into(), ..Text::default() }
     }
 
     /// Follows the chapter "Interpolation" of the Compose specification.
@@ -102,7 +104,7 @@ impl Text {
         let set = set.filter(|it| !(it.is_empty() && rule.starts_with(':')));
         let mut rule = rule.strip_prefix(':').unwrap_or(rule).chars();
         let (sign, text) = (rule.next(), rule.as_str());
-        let is_secret = is_secret_name(name, "any");
+        let is_secret = secrets::is_secret(name, "any");
         let value = match (sign, set) {
             _ if name.is_empty() => return Err(WRONG),
             (Some('+'), _) => return Ok(set.map_or("", |_| text)),
@@ -124,7 +126,7 @@ impl Text {
             _ => return Err(WRONG),
         };
         let is_public = value.as_ref().is_some_and(|it| {
-            it == text && !is_secret_name(name, it) && find_passwords(it).is_empty()
+            it == text && !secrets::is_secret(name, it) && secrets::places(it).is_empty()
         });
         self.variables.push(Variable { name: name.into(), value, is_public });
         self.plain.push(VARIABLE);
@@ -163,8 +165,15 @@ impl Text {
                     words.plain.extend(std::mem::take(&mut is_in_word).then_some(WORD_END));
                     continue;
                 }
-                // Compose ends a command at the first operator of a shell.
-                (';' | '&' | '|' | '<' | '>', None) => break,
+                (';' | '&' | '|' | '<' | '>', None) if is_operator(&rest) => {
+                    // The number in `2>` belongs to the operator.
+                    if next == '>' && words.plain.ends_with(&format!("{WORD_END}2")) {
+                        words.plain.pop();
+                        is_in_word = false;
+                    }
+                    words.is_cut = rest.iter().any(|it| !it.is_whitespace());
+                    break;
+                }
                 _ => words.plain.push(next),
             }
             is_in_word = true;
@@ -172,6 +181,12 @@ impl Text {
         words.plain.extend(is_in_word.then_some(WORD_END));
         words
     }
+}
+
+/// Whether a sign before these reversed characters is meant for a shell. Compose 2 ends a command
+/// at each such sign and Compose 1 at none, so `a;b` and `>password` were written to be kept.
+fn is_operator(rest: &[char]) -> bool {
+    rest.last().is_none_or(|it| it.is_whitespace() || "&|<>/.".contains(*it))
 }
 
 fn name_length(text: &str) -> usize {

@@ -1,17 +1,21 @@
 //! Turns texts of a Compose file into texts of `system.toml`: a variable with a default becomes an
 //! option, and everything that may be secret a variable of the environment.
 
+use std::net::Ipv4Addr;
 use std::ops::Range;
 
 use serde_json::Value;
-use tribunal_runner::unstable::passwords::{find_passwords, is_secret_name};
 
+use super::secrets;
 use super::text::{Text, VARIABLE, Variable, WORD_END};
-use super::words::{is_listed, names_in};
+use super::words::{has_word, is_listed, names_in};
 use super::yaml::{entries, items, scalar};
 
 /// Minimum length of a password that is also looked for where nothing announces it.
 const SEARCHED_BYTES_MIN: usize = 4;
+
+/// Users of well-known images, whose names say nothing about a password.
+const USUAL_USERS: &str = "root admin guest postgres elastic";
 
 /// Option that stands for a variable with a default.
 pub(super) struct SystemOption {
@@ -49,13 +53,14 @@ impl Variables {
     pub(super) fn new(resolved: &Value, written: &Value) -> Variables {
         let mut all =
             Variables { written: written.to_string().replace("$$", ""), ..Variables::default() };
+        all.public.extend(USUAL_USERS.split(' ').map(String::from));
         let mut texts = Vec::new();
         for (service, keys) in entries(&resolved["services"]) {
             all.public.extend([service, "password", "secret"].map(String::from));
             all.public.extend(scalar(&keys["image"]).split(['/', ':']).map(String::from));
             for (name, value) in entries(&keys["environment"]) {
                 let value = scalar(value).to_owned();
-                if is_secret_name(name, &value) {
+                if secrets::is_secret(name, &value) {
                     all.passwords.push((value, name.into()));
                 } else if ["USER", "NAME", "DB", "DATABASE"].iter().any(|it| name.ends_with(it)) {
                     all.public.push(value);
@@ -64,13 +69,14 @@ impl Variables {
                 }
             }
             texts.extend(["entrypoint", "command"].map(|it| (service, joined(&keys[it]))));
+            texts.push((service, joined(&keys["healthcheck"]["test"])));
             all.hosts.push(service.into());
             let networks = entries(&keys["networks"]);
             all.hosts.extend(networks.iter().map(|it| scalar(&it.1["ipv4_address"]).into()));
             all.hosts.extend(["hostname", "container_name"].map(|it| scalar(&keys[it]).into()));
         }
         for (service, text) in texts {
-            for place in find_passwords(&text) {
+            for place in secrets::places(&text) {
                 all.passwords.push((text[place].into(), format!("{service}_PASSWORD")));
             }
         }
@@ -78,22 +84,28 @@ impl Variables {
     }
 
     /// Whether a value from outside the Compose file can be no secret: a switch, a small number, a
-    /// port, or addresses of services.
+    /// port, addresses of services, or an ordinary setting.
     pub(super) fn is_harmless(&self, name: &str, value: &str) -> bool {
         let is_host = |word: &str| {
-            is_listed("localhost 127.0.0.1 0.0.0.0", word) || self.hosts.iter().any(|it| it == word)
+            word == "localhost"
+                || word.parse::<Ipv4Addr>().is_ok()
+                || self.hosts.iter().any(|it| it == word)
         };
         let is_number = |word: &str| word.parse::<u16>().is_ok();
         let are_addresses = names_in(value).any(is_host)
             && !value.contains('@')
             && names_in(value)
                 .all(|it| is_host(it) || is_number(it) || is_listed("http https", it));
-        !is_secret_name(name, value)
+        let is_setting = secrets::is_setting(name, value, names_in(value).any(is_host))
+            && (is_listed(USUAL_USERS, value) || self.passwords.iter().all(|it| it.0 != value));
+        !secrets::is_secret(name, value)
             && (value.is_empty()
                 || are_addresses
+                || is_setting
                 || name == "COMPOSE_PROJECT_NAME"
                 || is_listed("yes no true false on off", value)
-                || is_number(value) && (value.len() < SEARCHED_BYTES_MIN || name.contains("PORT")))
+                || is_number(value)
+                    && (value.len() < SEARCHED_BYTES_MIN || has_word(name, "port pgport")))
     }
 
     /// Text with placeholders. `key` is the variable or key whose value it is.
@@ -129,13 +141,13 @@ impl Variables {
             [Variable { value: Some(value), is_public: true, .. }] if plain.len() == 1 => value,
             _ => plain,
         };
-        let mut places = find_passwords(plain);
+        let mut places = secrets::places(plain);
         // In `-u NAME:${PASSWORD}`, the name is no secret.
         let ending = format!(":{VARIABLE}");
         for place in places.iter_mut().filter(|it| plain[it.start..it.end].ends_with(&ending)) {
             place.start = place.end - 1;
         }
-        places.extend(is_secret_name(key, value).then_some(0..plain.len()));
+        places.extend(secrets::is_secret(key, value).then_some(0..plain.len()));
         for (password, _) in &self.passwords {
             if password.len() < SEARCHED_BYTES_MIN || self.public.contains(password) {
                 continue;

@@ -21,6 +21,12 @@ pub(super) fn has_word(name: &str, list: &str) -> bool {
     words_of(name).iter().any(|it| is_listed(list, it))
 }
 
+/// Last word of a name that is no number and no single letter.
+pub(super) fn last_word(name: &str) -> String {
+    let is_telling = |it: &String| it.len() > 1 && it.parse::<u64>().is_err();
+    words_of(name).into_iter().rfind(is_telling).unwrap_or_default()
+}
+
 fn is_of_name(character: char) -> bool {
     character.is_alphanumeric() || "-_.".contains(character)
 }

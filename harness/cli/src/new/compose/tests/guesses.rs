@@ -36,6 +36,14 @@ fn different_clusters_of_one_image_stay_apart() {
     for (services, groups) in [
         ("shard1-a x, shard1-b x, shard2-a x, shard2-b x", ["shard1: 2", "shard2: 2"]),
         ("m1 mongo --replSet a, m2 mongo --replSet b", ["m1: 1", "m2: 1"]),
+        ("d1 x, d2 x --join d1, d3 x, d4 x --join d3", ["(d1, d2)", "(d3, d4)"]),
+        (
+            "y zookeeper, zoo zookeeper, k1 kafka y:1, k2 kafka y:1, \
+             k3 kafka zoo:1, k4 kafka zoo:1",
+            ["(k1, k2)", "(k3, k4)"],
+        ),
+        ("c1 consul agent -server, c2 consul agent -join c1", ["c1: 1", "c2: 1"]),
+        ("names x sh lookup, queue x sh store names:1", ["names: 1", "queue: 1"]),
         ("orders postgres, users postgres", ["orders: 1", "users: 1"]),
         ("master x serve, node x work master", ["master: 1", "node: 1"]),
     ] {
@@ -53,6 +61,10 @@ fn clients_go_to_the_front() {
         ("s3 minio, c1 cassandra, c2 cassandra", "(c1, c2); clients connect"),
         ("r1 redis --sentinel, r2 redis, r3 redis", "(r2, r3); clients connect to port 6379"),
         ("view v --port 80 k1, k1 kafka, k2 kafka", "(k1, k2); clients connect"),
+        ("d1 postgres, d2 postgres, pool pgpool", "pgpool; clients connect to port 5432"),
+        ("d1 mysql, d2 mysql, lb x --port 81", "lb: 1 of x; clients connect"),
+        ("r1 redis, r2 redis, lb haproxy --port 81", "speaks = \"redis\""),
+        ("store pulsar pulsar bookie, hub pulsar pulsar broker", "clients connect to port 6650"),
         ("a x", "8080 is a guess"),
         ("a redis --cluster-enabled yes", "speaks = \"redis-cluster\""),
     ] {
@@ -79,4 +91,48 @@ fn a_node_can_wait_for_the_health_of_a_job() {
   db: {image: x, volumes: ['c:/c'], depends_on: {setup: {condition: service_healthy}}}";
     let check = "after-start = [\"setup\"]\nretry = true\nprogram = \"test\"";
     assert_has(&Project::new(yaml, &[]).text(), &["after = [\"setup-healthy\"]", check]);
+}
+
+#[test]
+fn the_port_comes_from_the_best_sign() {
+    let proxy = "listen stats\nbind :81\nlisten a\nbind :82\noption httpchk /replica\n\
+                 listen b\nbind :83";
+    let files = [
+        ("h.cfg", proxy),
+        ("Dockerfile", "FROM x\nEXPOSE 22 84"),
+        ("r/Dockerfile", "FROM redis\nCOPY r.conf /"),
+        ("r/r.conf", "port 85"),
+    ];
+    for (keys, port, is_guess) in [
+        ("image: haproxy, ports: [81, 82, 83], volumes: ['./h.cfg:/h.cfg']", 83, true),
+        ("build: .", 84, true),
+        ("build: r", 85, false),
+        ("image: my/redis", 6379, true),
+        ("image: my/redis, healthcheck: {test: redis-cli -p 86 ping}", 86, true),
+        ("image: x, ports: [87, 88], command: '--raft-addr a:87 --serve :88'", 88, true),
+        ("image: postgres, command: -p 89", 89, false),
+        ("image: kafka, ports: [90], environment: ['LISTENERS=A://pc:90,B://a:91']", 91, true),
+    ] {
+        let text = Project::new(&format!("services: {{a: {{{keys}}}}}"), &files).text();
+        assert_has(&text, &[&format!("client = {port} ")]);
+        assert_eq!(text.contains("the port is a guess"), is_guess, "{text}");
+    }
+}
+
+#[test]
+fn services_without_state_do_not_vote() {
+    let text =
+        project("k1 kafka, k2 kafka, c1 kafka-connect, c2 kafka-connect, mail m k1:9092").text();
+    assert_has(
+        &text,
+        &["  kafka: needs a majority", "kafka-connect: one node", "\"m\"\nvotes = false"],
+    );
+}
+
+#[test]
+fn clients_and_what_only_dashboards_need_are_left_out() {
+    let services = "k1 kafka, k2 kafka, producer p k1:9092, view kafka-manager pg:5432, \
+                    pg postgres, topics kafka rpk topic create t";
+    let parts = ["producer: left out", "view: left out", "pg: left out", "topics: a job"];
+    assert_has(&project(services).text(), &parts);
 }
