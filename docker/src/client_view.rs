@@ -22,7 +22,7 @@ pub(crate) fn published_ports(book: &AddressBook) -> Vec<u16> {
     book.entries.iter().flat_map(|it| &it.settings.published).map(|it| it.0).collect()
 }
 
-/// Opens the view; `None` if the system has neither names nor published ports.
+/// Opens the view; `None` unless the system asks for it, because `sudo` does not work in it.
 pub(crate) async fn open(
     program: PathBuf,
     book: &AddressBook,
@@ -34,7 +34,7 @@ pub(crate) async fn open(
         plan.network = Some(book.network.subnet.gateway());
         plan.names.push((MACHINE_NAME.into(), Ipv4Addr::LOCALHOST));
         routes = agents.iter().flat_map(|agent| routes_to(agent, book)).collect();
-    } else if settings.all(|it| it.hosts.is_empty() && it.hostname.is_none()) {
+    } else if !settings.any(|it| it.client_hosts) {
         return Ok(None);
     }
     let names = book.names().filter(|it| it.0 != "localhost");

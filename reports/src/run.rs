@@ -9,4 +9,5 @@ pub(crate) mod rows;
 pub(crate) mod status;
 pub(crate) mod summary;
 pub(crate) mod terminal;
+mod wipes;
 mod world;

@@ -367,6 +367,21 @@ mod tests {
     }
 
     #[test]
+    fn a_slow_node_excuses_no_other() {
+        for (slow, verdict) in [(1, Verdict::Valid), (2, Verdict::Invalid)] {
+            let found = judge(&repeated_timeouts(1), |record| {
+                let mut test = record.test().clone();
+                test.faults.entry(FaultId(1)).or_default().speed = Some(10);
+                record.set_test(test);
+                record.faults = vec![fault(&[slow], true)];
+                let apart = Outages::of(record).between(NodeId(1), NodeId(3));
+                assert_eq!(apart.is_empty(), slow == 2);
+            });
+            assert_eq!(found.verdict, verdict);
+        }
+    }
+
+    #[test]
     fn time_in_which_the_node_cannot_answer_does_not_count() {
         let verdict = |fault: FaultRecord| {
             judge(&repeated_timeouts(1), |record| record.faults = vec![fault.clone()]).verdict

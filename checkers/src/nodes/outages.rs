@@ -74,11 +74,9 @@ pub(crate) struct Outages<'a> {
     pub(crate) end: Nanos,
     /// Times from each exit of a node until it ran again.
     crashes: BTreeMap<NodeId, Vec<Span>>,
-    /// Times in which each node was down, paused or starting.
+    /// Times in which each node was down, paused, slowed or starting.
     stops: BTreeMap<NodeId, Vec<Span>>,
     faults: Vec<(Span, &'a FaultRecord)>,
-    /// Times in which any node was slowed.
-    slow: Vec<Span>,
     groups: &'a [Group],
 }
 
@@ -114,10 +112,14 @@ impl Outages<'_> {
         };
         let in_force = |fault| (in_force(fault, end), fault);
         let faults: Vec<_> = record.faults.iter().filter(was_in_force).map(in_force).collect();
-        // A slow node has many short pauses, which are no events. If it leads, all wait for it.
+        // A slow node has many short pauses, which are no events.
         let is_slow = |fault: &FaultRecord| record.test().aim(fault.planned.id).speed.is_some();
-        let slow = faults.iter().filter(|(_, fault)| is_slow(fault)).map(|it| it.0).collect();
-        Outages { end, crashes, stops, faults, slow, groups: &record.test().groups }
+        for (span, fault) in faults.iter().filter(|(_, fault)| is_slow(fault)) {
+            for node in fault.resolved.iter().flat_map(|it| &it.nodes) {
+                stops.entry(*node).or_default().push(*span);
+            }
+        }
+        Outages { end, crashes, stops, faults, groups: &record.test().groups }
     }
 
     /// Times from each exit of the node until it ran again.
@@ -125,7 +127,7 @@ impl Outages<'_> {
         self.crashes.get(&node).map_or(&[], Vec::as_slice)
     }
 
-    /// Times in which the node was down, paused or starting.
+    /// Times in which the node was down, paused, slowed or starting.
     pub(crate) fn stops(&self, node: NodeId) -> &[Span] {
         self.stops.get(&node).map_or(&[], Vec::as_slice)
     }
@@ -139,7 +141,7 @@ impl Outages<'_> {
             severed.any(|link| links.contains(link))
         };
         let cuts = self.faults.iter().filter(|(_, fault)| severs(fault)).map(|(span, _)| *span);
-        let stops = self.stops(one).iter().chain(self.stops(other)).chain(&self.slow).copied();
+        let stops = self.stops(one).iter().chain(self.stops(other)).copied();
         stops.chain(cuts).map(Span::with_reconnect_time).collect()
     }
 
@@ -165,7 +167,7 @@ impl Outages<'_> {
         let faults = self.faults.iter().filter(|(_, fault)| hinders(fault)).map(|(span, _)| *span);
         let without_spare = self.groups.iter().filter(|it| it.nodes.len() == it.quorum());
         let needed = without_spare.flat_map(|group| &group.nodes).chain(&node);
-        faults.chain(needed.flat_map(|node| self.stops(*node)).chain(&self.slow).copied()).collect()
+        faults.chain(needed.flat_map(|node| self.stops(*node)).copied()).collect()
     }
 
     /// Times in which any fault was in force, each extended by [`RECONNECT_TIME`].

@@ -16,6 +16,8 @@ use crate::accounting::unknown_reason::UnknownReason;
 use crate::nodes::outages::{Outages, timer_restarts};
 use crate::{Budget, Checker};
 
+/// Anomaly of a job that misses its deadline.
+pub const JOB_NEVER_ENDS: &str = "job never ends";
 /// Time after its submission and the last fault within which a job must end.
 const FINISH_TIME: Nanos = Nanos::from_secs(20);
 
@@ -100,7 +102,7 @@ impl Checker for WordCount {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["lost task", "job never ends", "count too high", "count too low"]
+        vec!["lost task", JOB_NEVER_ENDS, "count too high", "count too low"]
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
@@ -155,7 +157,7 @@ impl Account for Counted {
                 }
                 None => self
                     .overdue(key_calls, call, submitted)
-                    .map(|it| (submitted, "job never ends", it)),
+                    .map(|it| (submitted, JOB_NEVER_ENDS, it)),
             };
             if let Some((other, anomaly, text)) = wrong {
                 return Ok(KeyResult::invalid(

@@ -79,10 +79,19 @@ struct Shared {
 pub struct AssertionFile {
     assertions: Assertions,
     folder: PathBuf,
+    is_killed: bool,
+}
+
+impl AssertionFile {
+    /// Notes that the program has ended by itself, so that no kill explains a torn line.
+    pub const fn note_own_end(&mut self) {
+        self.is_killed = false;
+    }
 }
 
 impl Drop for AssertionFile {
     fn drop(&mut self) {
+        self.assertions.reader().note_kill(|it| self.is_killed && it == self.folder);
         self.assertions.reader().close(&self.folder);
         // The end of the run removes what is left.
         let _ = fs::remove_dir_all(&self.folder);
@@ -112,7 +121,7 @@ impl Assertions {
         if self.create(&folder, writer, env) {
             env.extend(variables(&folder));
         }
-        AssertionFile { assertions: self.clone(), folder }
+        AssertionFile { assertions: self.clone(), folder, is_killed: true }
     }
 
     /// Reports the true assertions of nodes as marks that they reach.

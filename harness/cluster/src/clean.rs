@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::ledger::{LedgerContent, LedgerEntry, LedgerLock, file_error};
 use crate::pidfd::PidFd;
 use crate::procfs::{self, Stat, Variable};
+use crate::run_tag::RunTag;
 use crate::{ClusterError, Identity, LEDGER_FILE, Ledger, Liveness, RUN_VARIABLE, RunOwner};
 
 /// Maximum number of scans of `/proc` when a run ends its own remaining processes.
@@ -172,6 +173,7 @@ fn end(process: Identity, mark: &RunOwner) -> End {
         // Some servers overwrite their environment with a title for `ps`. The working directory of
         // a node is inside the run's folder.
         Variable::Absent if works_inside(process.pid, &mark.ledger) => {}
+        Variable::Absent if RunTag::of(mark).is_on(process.pid) => {}
         Variable::Absent => return End::Left("it has no variable TRIBUNAL_RUN".into()),
     }
     match handle.kill().and_then(|()| handle.wait(KILL_TIMEOUT)) {
@@ -254,10 +256,10 @@ pub fn end_orphans(ledger: &Path) -> Result<(), ClusterError> {
 }
 
 fn sweep_marked(mark: &RunOwner, report: &mut CleanReport) {
-    let me = std::process::id();
+    let (me, tag) = (std::process::id(), RunTag::of(mark));
     for pid in procfs::every_pid().into_iter().filter(|pid| *pid != me) {
         let Some(process) = Identity::of(pid) else { continue };
-        if RunOwner::of(pid).as_ref() == Some(mark) {
+        if RunOwner::of(pid).map_or_else(|| tag.is_on(pid), |owner| owner == *mark) {
             report.add(format!("{}: pid {pid}", procfs::name(pid)), end(process, mark));
         }
     }

@@ -88,6 +88,8 @@ pub struct ContainerSettings {
     pub ports: Vec<u16>,
     /// Ports of the clients' `localhost`, each with the port of the node to which it leads.
     pub published: Vec<(u16, u16)>,
+    /// Whether client programs must know the host names of all containers.
+    pub client_hosts: bool,
     /// Address that stands for this container in the commands and files of all.
     pub address: Option<Ipv4Addr>,
     /// Further entries of its own hosts file.

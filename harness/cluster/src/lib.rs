@@ -47,6 +47,7 @@ mod procfs;
 #[expect(clippy::disallowed_methods, reason = "real bytes are late by the host's clock")]
 mod proxy;
 mod run_owner;
+mod run_tag;
 #[doc(hidden)]
 pub mod tasks;
 mod this_program;
@@ -76,7 +77,7 @@ pub use live::{
     named_links, quantity, room,
 };
 #[doc(hidden)]
-pub use live::{EXPECTED_MARK, LOG_CUT_NOTICE};
+pub use live::{LOG_CUT_NOTICE, LineKind};
 pub use message_network::{
     Body, LoggedMessage, MESSAGE_FILE, MessageLatency, MessageNetwork, MessageService,
     PROTOCOL_ERROR, TRAFFIC_FILE, json_text, parse_json,

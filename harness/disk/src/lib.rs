@@ -27,6 +27,8 @@ pub use evidence::{Cut, Discarded, Gap, MissingSync, Totals};
 pub use fuse::{Refusal, mount, probe_device};
 pub use options::{CrashModel, DiskOptions};
 pub use volume::Damage;
+#[doc(hidden)]
+pub use volume::POOL;
 
 /// Name in the root of a mount whose lookup stands for `sync` and `syncfs`, which FUSE does not
 /// deliver. The lookup makes everything durable and fails with `ENOENT`; while syncs are held, it

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Check, GateKind, Nanos, NodeId};
+use crate::{Check, Digest, GateKind, Nanos, NodeId};
 
 /// Anomaly of a false `always`, or of a reached `unreachable`.
 pub const FAILED_ASSERTION: &str = "failed assertion";
@@ -13,6 +13,8 @@ pub const FAILED_ASSERTION: &str = "failed assertion";
 pub const ASSERTIONS_FILE: &str = "assertions.json";
 /// Largest number of assertions whose coverage is counted.
 pub const ASSERTIONS_MAX: usize = 5_000;
+/// Largest number of characters that stay of a message.
+const MESSAGE_MAX: usize = 160;
 /// Largest number of assertions that get a row.
 const ROWS_MAX: usize = 50;
 /// Largest number of messages in one list of a summary.
@@ -83,7 +85,7 @@ pub struct Assertion {
 impl Assertion {
     /// Name of the checker in its findings. Hunts, shrinking and known findings go by that name.
     pub fn checker(&self) -> String {
-        format!("assertion '{}'", self.message)
+        checker_of(&self.message)
     }
 
     /// The evaluation that violated it.
@@ -191,4 +193,27 @@ impl AssertionCoverage {
         };
         all.into_iter().take(ROWS_MAX).map(row).collect()
     }
+}
+
+/// Beginning of a text, on one line.
+pub fn shortened(text: &str, most: usize) -> String {
+    let plain = text.chars().take(most).map(|it| if it.is_control() { ' ' } else { it });
+    plain.chain(text.chars().nth(most).map(|_| '…')).collect()
+}
+
+/// Printable form of a message. A digest keeps apart those that it had to change.
+pub fn identity(message: &str) -> String {
+    match shortened(message, MESSAGE_MAX) {
+        same if same == message => same,
+        changed => format!("{changed} #{:016x}", Digest::of(message.as_bytes()).0),
+    }
+}
+
+pub(crate) fn checker_of(message: &str) -> String {
+    format!("assertion '{message}'")
+}
+
+/// Message of the assertion that an entry of `allows` names, as the user has written it.
+pub fn allowed_message(entry: &str) -> Option<&str> {
+    entry.strip_prefix("assertion '")?.strip_suffix(FAILED_ASSERTION)?.strip_suffix("': ")
 }

@@ -9,8 +9,8 @@ use crate::text::{capitalised, clean};
 
 /// Maximum number of failed assertions whose details the summary has.
 const FAILURES_MAX: usize = 4;
-/// Maximum number of sentences: the coverage, and two notes about the files.
-const SENTENCES_MAX: usize = 3;
+/// Maximum number of sentences: the coverage, and three notes.
+const SENTENCES_MAX: usize = 4;
 /// Maximum number of rows. A run stores as many.
 const ROWS_MAX: usize = 50;
 /// Maximum length of a line, in characters.
@@ -18,11 +18,14 @@ const LINE_MAX: usize = 2_100;
 
 /// Whether this module shows the row, instead of the table of health checks.
 pub(super) fn shows(row: &Check) -> bool {
-    matches!(row.kind(), GateKind::Assertions | GateKind::Assertion(_))
+    matches!(row.kind(), GateKind::Assertions | GateKind::AssertionNote | GateKind::Assertion(_))
 }
 
 pub(super) fn sentences(trial: &Trial) -> impl Iterator<Item = String> {
-    let rows = trial.health.iter().filter(|it| it.kind() == GateKind::Assertions);
+    let rows = trial
+        .health
+        .iter()
+        .filter(|it| matches!(it.kind(), GateKind::Assertions | GateKind::AssertionNote));
     rows.take(SENTENCES_MAX).map(|it| format!("Assertions: {}.", clean(&it.figure, LINE_MAX)))
 }
 

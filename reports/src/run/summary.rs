@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use tribunal_history::{
-    Check, DetailKind, DiskFault, ExpectedViolation, FaultFamily, Finding, GateKind, Plan,
-    PlannedKind, Record, RunState, Trial, Verdict,
+    Check, DetailKind, ExpectedViolation, FaultFamily, Finding, GateKind, Plan, Record, RunState,
+    Trial, Verdict,
 };
 
 use crate::faults::view::{Fate, FaultView};
@@ -132,7 +132,7 @@ impl Summary {
         summary.add_exercised(trial);
         summary.paragraph.extend(assertions::sentences(trial));
         summary.add_reach_of_cuts(trial, record);
-        summary.add_reach_of_wipes(trial, record);
+        summary.paragraph.extend(super::wipes::sentence(trial, record));
         summary.add_measurements(trial);
         summary.add_not_judged(trial);
         summary.add_expected_violations(trial);
@@ -252,21 +252,6 @@ impl Summary {
         let row = trial.health_row(GateKind::Exercised);
         if let (Some(row), RunStatus::Valid | RunStatus::Unknown) = (row, self.run_status) {
             self.paragraph.push(format!("Exercised: {}.", clean(&row.figure, SENTENCE_MAX)));
-        }
-    }
-
-    /// Warns that a pass under wipes of programs says nothing about data in other places.
-    fn add_reach_of_wipes(&mut self, trial: &Trial, record: &Record) {
-        let mut installed = record.faults.iter().filter(|it| it.is_installed());
-        let has_wipe = installed.any(|it| it.planned.kind == PlannedKind::Disk(DiskFault::Wipe));
-        let is_live = trial.plan.cluster != "sim" && !trial.phases.is_empty();
-        if has_wipe && is_live && matches!(self.run_status, RunStatus::Valid) {
-            let is_docker = trial.plan.cluster == "docker";
-            let place = if is_docker { "the container and its own volumes" } else { "{data}" };
-            self.paragraph.push(format!(
-                "Wipes deleted only {place} and watched no other place: the loss of data kept \
-                 elsewhere was not tested."
-            ));
         }
     }
 

@@ -176,3 +176,54 @@ args = ["--bind", "{listen.db.host}", "--port", "7000", "--protected-mode", "no"
     ended.exits(2).prints("assertion file of step 'a' on n1 ends within a line");
     tribunal.call(&["check", "latest"]).exits(2);
 }
+
+/// Folder whose node and whose command after the load run these scripts.
+fn scripts(node: &str, after: &str) -> String {
+    format!(
+        "[[process]]\nprogram = 'sh'\nargs = ['-c', '{node}; echo up; exec sleep 999']\n\
+         ready = {{ line = 'up' }}\n[[command]]\nname = 'load'\nrun = ['sleep', '0.3']\n\
+         [[command]]\nname = 'last'\nwhen = 'after'\nviolation = [1]\n\
+         run = ['sh', '-c', '{after}']\n"
+    )
+}
+
+fn run_commands(text: &str, flags: &str) -> Ended {
+    let tribunal = Tribunal::new();
+    tribunal.file("fail", FAIL);
+    let file = tribunal.file("system.toml", &(HEAD.replace("\"register\"", "") + text));
+    let mut command =
+        tribunal.command(&["run", "--cluster=virtual", "--seed=1", "--time-limit=2s"]);
+    Ended::of(command.arg("--system").arg(file.parent().unwrap()).args(flags.split(' ')))
+}
+
+#[test]
+fn only_a_kill_excuses_a_torn_line() {
+    if !has_worlds() {
+        return;
+    }
+    let tear = r#"mkdir {shared}/once && printf {{\"antithesis_a >>$ANTITHESIS_SDK_LOCAL_OUTPUT"#;
+    for (node, after, flags, exit) in [
+        (tear, "true", "--nemesis=kill --fault-length=500ms", 0),
+        (tear, "true", "--nemesis=none", 2),
+        ("true", tear, "--nemesis=none", 2),
+    ] {
+        run_commands(&scripts(node, after), flags).exits(exit).prints("ends within a line");
+    }
+}
+
+#[test]
+fn allows_takes_a_long_message_and_notes_a_misspelt_one() {
+    if !has_worlds() {
+        return;
+    }
+    let run = |message: &str, allowed: &str, flags: &str| {
+        let allows = format!("allows = [\"assertion '{allowed}': failed assertion\"]");
+        let tables = scripts("true", &format!("sh fail {message}"));
+        run_commands(&format!("{tables}[[claim]]\nfaults = []\n{allows}"), flags)
+    };
+    let long = "long".repeat(50);
+    assert!(!run(&long, &long, "--nemesis=none").exits(0).stdout.contains("no program"));
+    for flags in ["--nemesis=none", "--nemesis=none --runs=2"] {
+        run("sorted", "sortd", flags).exits(1).prints("'sortd' (did you mean 'sorted'?)");
+    }
+}

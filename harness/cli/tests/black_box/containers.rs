@@ -175,3 +175,20 @@ async fn long_test_data_outside_the_volumes_is_no_pass() {
     let flags = "--nemesis=power --time-limit=10s --option=disk-faults=on --option=sync=no";
     run(&Tribunal::new(), &system, flags).exits(2).prints("incr.aof of n1");
 }
+
+#[tokio::test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+async fn long_test_limits_and_user_namespace_change_only_if_asked() {
+    let Some(system) = with_images(DURABLE).await.filter(|_| has_namespaces()) else { return };
+    let step = "[[step]]\nname = 'a'\nwhen = 'ready'\noutside = true\nsave = 'user'\n\
+                run = ['readlink', '/proc/self/ns/user']";
+    let own = std::fs::read_link("/proc/self/ns/user").unwrap();
+    let asking = "memory = 'unlimited'\npids = 'unlimited'\nclient-hosts = true";
+    for (keys, limits) in [("", "1024 MiB, 512 tasks"), (asking, "\"no memory limit\"")] {
+        let (tribunal, text) = (Tribunal::new(), format!("{system}hosts = ['db']\n{keys}\n{step}"));
+        run(&tribunal, &text, "--nemesis=none --time-limit=2s").exits(0);
+        let stored = |name| std::fs::read_to_string(tribunal.store().join(name)).unwrap();
+        assert!(stored("latest/run.json").contains(limits));
+        assert_eq!(Path::new(stored("latest/nodes/n1/saved/user").trim()) == own, keys.is_empty());
+    }
+}

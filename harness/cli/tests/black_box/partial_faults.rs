@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::containers::with_images;
 use crate::prerequisites::has_namespaces;
 use crate::support::{Ended, Tribunal, has_program, nodes_of};
+use crate::unmodified::has_disks;
 use crate::virtual_world::has_worlds;
 
 /// One Redis server.
@@ -183,29 +184,77 @@ fn a_wipe_accuses_only_a_system_that_claims_it() {
     wiped(CLAIM, "all", "--option log=no").exits(2).prints("wrote nothing");
 }
 
-/// Wipes n2, a shell script beside the store, several times.
-fn wipe_script(tribunal: &Tribunal, script: &str, times: usize) -> Ended {
-    let tables = format!(
-        "{CLAIM}[[group]]\nname = 'side'\nnodes = 1\nports = {{ side = 7101 }}\n\
+/// Group `side` of shell scripts beside the store, from n2 on.
+fn side(nodes: u16, script: &str) -> String {
+    format!(
+        "{CLAIM}[[group]]\nname = 'side'\nnodes = {nodes}\nports = {{ side = 7101 }}\n\
          [[group.process]]\nprogram = 'sh'\nargs = ['-c', '{script}; exec sleep 999']\n\
          ready = {{ line = 'up', within = '5s' }}\n"
-    );
+    )
+}
+
+fn wipe_n2(tribunal: &Tribunal, tables: &str, times: usize, flags: &str) -> Ended {
     let mut fault = wipe("all");
     fault["targets"] = json!({ "nodes": ["n2"] });
-    run(tribunal, &tables, json!(vec![fault; times]), "--cluster virtual")
+    run(tribunal, tables, json!(vec![fault; times]), flags)
+}
+
+fn wipes_must_meet_all_data(flags: &str) {
+    let Some(tribunal) = store().filter(|_| has_worlds() && has_disks()) else { return };
+    let given = "[[group.file]]\npath = 'db'\ntext = 'old'\nonce = true\n";
+    for (script, exit, text) in [
+        (": >{data}/pid", 2, "wrote nothing"),
+        ("printf new >{data}/db", 0, "VALID"),
+        (": >{data}/log; cat {shared}/db; echo a >>{shared}/db", 2, "data outside {data}"),
+    ] {
+        let tables = side(1, &format!("{script}; echo up")) + given;
+        wipe_n2(&tribunal, &tables, 1, flags).exits(exit).prints(text);
+    }
 }
 
 #[test]
-fn a_wipe_needs_data_and_says_what_it_deleted() {
+fn a_wipe_must_meet_all_data_in_a_world() {
+    wipes_must_meet_all_data("--cluster virtual");
+}
+
+#[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn long_test_a_wipe_must_meet_all_data_in_namespaces() {
+    wipes_must_meet_all_data("--cluster namespace");
+}
+
+#[test]
+fn a_wipe_of_unwatched_files_needs_the_word_of_the_user() {
     let Some(tribunal) = store().filter(|_| has_worlds()) else { return };
-    wipe_script(&tribunal, ": >{data}/pid; echo up", 1).exits(2).prints("wrote nothing");
-    wipe_script(&tribunal, ": >{data}/db; echo up", 1).exits(0).prints("Wipes deleted only {data}");
+    let flags = "--cluster virtual --option disk-faults=off";
+    wipe_n2(&tribunal, &side(1, ": >{data}/db; echo up"), 1, flags)
+        .exits(2)
+        .prints("n2 may have kept data");
+    let file = tribunal.file("beside", "").with_file_name("system.toml");
+    let text = format!("not-data = ['*']\n{}", std::fs::read_to_string(&file).unwrap());
+    tribunal.file("system.toml", &text);
+    let folder = file.parent().unwrap().to_str().unwrap();
+    tribunal.call(&["run", "--plan=latest", "--system", folder]).exits(0);
+}
+
+#[test]
+fn a_wiped_node_that_crashes_is_named_and_blocks_no_check() {
+    let Some(tribunal) = store().filter(|_| has_worlds() && has_disks()) else { return };
+    let group = side(3, ": >{data}/db; mkdir {shared}/{node} || kill -SEGV $$; echo up");
+    for (on, status, exit) in [("first", 0, 0), ("first", 3, 2), ("all", 0, 0), ("all", 3, 1)] {
+        let tables = format!(
+            "{group}[[step]]\ngroup = 'side'\nname = 'a'\nwhen = 'check'\non = '{on}'\n\
+             violation = 3\nrun = ['sh', '-c', 'exit {status}']\n"
+        );
+        wipe_n2(&tribunal, &tables, 1, "--cluster virtual").exits(exit).prints("SIGSEGV");
+    }
 }
 
 #[test]
 fn a_wipe_skips_a_node_that_is_not_back_from_the_last() {
-    let Some(tribunal) = store().filter(|_| has_worlds()) else { return };
-    wipe_script(&tribunal, ": >{data}/db; mkdir {shared}/once && echo up", 2).exits(0);
+    let Some(tribunal) = store().filter(|_| has_worlds() && has_disks()) else { return };
+    let group = side(1, ": >{data}/db; mkdir {shared}/once && echo up");
+    wipe_n2(&tribunal, &group, 2, "--cluster virtual").exits(0);
     assert_recorded(&tribunal, &["n2 is not back from its last wipe"]);
 }
 
@@ -253,12 +302,12 @@ fn a_wipe_spares_a_folder_that_is_linked_as_the_data() {
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn long_test_etcd_may_refuse_to_start_after_a_wipe() {
-    if !has_program("etcd") {
+    if !has_program("etcd") || !has_disks() {
         return;
     }
     let tribunal = Tribunal::new();
-    let words =
-        "run --system etcd --nemesis wipe --strict-claim --seed 1 --rate 50 --time-limit 15s";
+    let words = "run --system etcd --cluster namespace --nemesis wipe --strict-claim --seed 1 \
+                 --rate 50 --time-limit 15s";
     tribunal.call(&words.split(' ').collect::<Vec<_>>()).exits(0);
     assert_recorded(&tribunal, &["deleted", "refuses its disk"]);
 }

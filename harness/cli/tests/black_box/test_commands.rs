@@ -108,6 +108,27 @@ fn slow_test_a_hanging_command_is_killed_with_its_children() {
     }
 }
 
+#[test]
+fn a_child_without_session_and_variables_ends_with_the_run() {
+    let tribunal = Tribunal::new();
+    let file = tribunal.file("pid", "");
+    let script = r#"env -i setsid sh -c "sleep 60 & echo \$!" >pid 2>&1 & wait"#;
+    let commands = [command("load", "true", ""), command("leave", script, "when = 'before'")];
+    Ended::of(&mut run(&tribunal, &commands, &CALM)).exits(0);
+    let pid: u32 = fs::read_to_string(file).unwrap().trim().parse().unwrap();
+    assert_eq!(fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default(), b"");
+}
+
+#[test]
+fn a_command_that_only_touches_a_fault_is_no_evidence() {
+    for (script, exit) in [("sleep 2.1", 2), ("sleep 2.8", 0)].into_iter().filter(|_| has_worlds())
+    {
+        let tribunal = Tribunal::new();
+        let commands = [command("single", script, "when = 'once'")];
+        Ended::of(run(&tribunal, &commands, &[]).args(last_kill(&tribunal))).exits(exit);
+    }
+}
+
 /// Flags for a virtual run whose load ends during a kill.
 fn last_kill(tribunal: &Tribunal) -> [String; 4] {
     let schedule = r#"{"tribunal_schedule": 1, "faults": [{"id": 1, "family": "kill",
@@ -120,7 +141,7 @@ fn last_kill(tribunal: &Tribunal) -> [String; 4] {
 #[ignore = "slow; .ci/slow-tests runs it"]
 fn slow_test_each_command_must_pass_after_the_faults() {
     let cases =
-        [("(sleep 1; exit 2)", 2), ("sleep 999", 2), ("! mkdir {shared}/late || exit 2", 0)];
+        [("(sleep 1; exit 2)", 1), ("sleep 999", 1), ("! mkdir {shared}/late || exit 2", 0)];
     for (restarted, exit) in cases.into_iter().filter(|_| has_worlds()) {
         let tribunal = Tribunal::new();
         let script = ["sleep 0.4; test $(wc -l <{shared}/starts) = 1 || ", restarted].concat();

@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
 use std::path::Path;
 
-use super::line::{LINE_BYTES_MAX, LineEnd};
+use super::line::{KEY, LINE_BYTES_MAX, LineEnd};
 use super::{Tally, Writer};
 
 /// Largest number of bytes that are read of a file, and that it keeps on the disk.
@@ -23,12 +23,14 @@ pub(super) struct FollowedFile {
     position: u64,
     /// Last bytes before the position.
     tail: Vec<u8>,
-    /// Beginning of the line whose end has not arrived.
+    /// Beginning of the line whose end has not arrived; of a skipped one, the last bytes.
     line: Vec<u8>,
     /// Whether the rest of a line that is too long is skipped.
     is_skipping: bool,
     bytes_read: u64,
     lines_read: u64,
+    /// Whether Tribunal has killed its program.
+    pub(super) is_killed: bool,
 }
 
 impl FollowedFile {
@@ -39,7 +41,17 @@ impl FollowedFile {
         let file = File::create_new(path)?;
         file.set_permissions(Permissions::from_mode(0o666))?;
         let (position, tail, line, is_skipping, bytes_read, lines_read) = Default::default();
-        Ok(FollowedFile { file, writer, position, tail, line, is_skipping, bytes_read, lines_read })
+        Ok(FollowedFile {
+            file,
+            writer,
+            position,
+            tail,
+            line,
+            is_skipping,
+            bytes_read,
+            lines_read,
+            is_killed: false,
+        })
     }
 
     /// Reads the next bytes. Returns true if there are more.
@@ -53,7 +65,7 @@ impl FollowedFile {
     /// Reads the rest, including a last line without an end.
     pub(super) fn finish(mut self, tally: &mut Tally) -> Writer {
         while self.read_part(tally) {}
-        self.end_line(LineEnd::Torn, tally);
+        self.end_line(if self.is_killed { LineEnd::Killed } else { LineEnd::Torn }, tally);
         if self.file.metadata().is_ok_and(|it| it.nlink() == 0) {
             tally.doubt(&self.writer, "was removed or replaced; append to it instead");
         }
@@ -110,21 +122,27 @@ impl FollowedFile {
                 self.end_line(LineEnd::Whole, tally);
                 self.is_skipping = false;
             }
-            if !self.is_skipping {
-                self.line.extend_from_slice(part);
-            }
+            self.line.extend_from_slice(part);
             if self.line.len() > LINE_BYTES_MAX {
+                let rest = self.line[LINE_BYTES_MAX + 1 - KEY.len()..].to_vec();
                 self.line.truncate(LINE_BYTES_MAX);
                 self.end_line(LineEnd::TooLong, tally);
-                self.is_skipping = true;
+                (self.line, self.is_skipping) = (rest, true);
+            }
+            if self.is_skipping {
+                if String::from_utf8_lossy(&self.line).contains(KEY) {
+                    tally.doubt(&self.writer, "has an assertion within a line that is too long");
+                }
+                // The key may lie in two reads.
+                self.line.drain(..self.line.len().saturating_sub(KEY.len()));
             }
         }
     }
 
     fn end_line(&mut self, end: LineEnd, tally: &mut Tally) {
-        if !self.line.is_empty() {
-            self.lines_read += 1;
-            tally.add_line(&self.writer, &std::mem::take(&mut self.line), end);
+        let line = std::mem::take(&mut self.line);
+        if !self.is_skipping {
+            self.lines_read += tally.add_line(&self.writer, &line, end);
         }
     }
 }

@@ -1,21 +1,23 @@
 //! Meaning of one line of an assertion file.
 
 use serde::Deserialize;
-use serde::de::IgnoredAny;
+use serde::de::{Error, IgnoredAny};
 use serde_json::Value;
 use tribunal_history::assertions::AssertionKind;
 
 /// Largest number of bytes that are read of a line.
 pub(super) const LINE_BYTES_MAX: usize = 1 << 20;
-const KEY: &str = "antithesis_assert";
+pub(super) const KEY: &str = "antithesis_assert";
 
 /// Reason why a line ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LineEnd {
     Whole,
     TooLong,
-    /// The file ends, perhaps because its program was killed.
+    /// The file ends, or was begun again.
     Torn,
+    /// The file ends, and Tribunal has killed its program.
+    Killed,
 }
 
 pub(super) enum Line {
@@ -66,9 +68,7 @@ enum AssertType {
 
 impl Line {
     pub(super) fn read(text: &str, end: LineEnd) -> Line {
-        // The beginning of a line may be overwritten.
-        let is_assertion = text.contains(KEY) || text.contains("\"must_hit\"");
-        let read = match is_assertion {
+        let read = match text.contains(KEY) || has_fields(text) {
             true => reported(text),
             false if text.trim().is_empty() => Ok(None),
             false => serde_json::from_str::<IgnoredAny>(text).map(|_| None),
@@ -78,20 +78,31 @@ impl Line {
             Ok(None) => Line::Other,
             Err(error) => Line::Unreadable {
                 reason: error.to_string(),
-                may_be_violation: match end {
-                    LineEnd::Whole => is_assertion,
-                    // Without a line end, garbage swallows the next line.
-                    LineEnd::TooLong => true,
-                    LineEnd::Torn => is_assertion && begins_as_violation(text),
-                },
+                may_be_violation: may_be_violation(text, end),
             },
         }
     }
 }
 
+/// The complete objects at the beginning of a line, and then its rest. A program may have left out
+/// the line ends.
+pub(super) fn objects(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let mut values = serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>();
+        let is_whole = text.trim_start().starts_with('{') && matches!(values.next(), Some(Ok(_)));
+        let (first, rest) = text.split_at(if is_whole { values.byte_offset() } else { text.len() });
+        text = rest;
+        Some(first).filter(|it| !it.is_empty())
+    })
+}
+
+fn has_fields(text: &str) -> bool {
+    text.contains("\"must_hit\"") && text.contains("\"assert_type\"")
+}
+
 fn reported(text: &str) -> serde_json::Result<Option<Reported>> {
     let Some(fields) = serde_json::from_str::<Outer>(text)?.antithesis_assert else {
-        return Ok(None);
+        return if has_fields(text) { Err(Error::missing_field(KEY)) } else { Ok(None) };
     };
     let Fields { message, assert_type, must_hit, hit, condition, location, details } = fields;
     let (kind, result) = match (assert_type, must_hit) {
@@ -115,11 +126,42 @@ fn with_raw_details(text: &str) -> Option<Reported> {
     Some(Reported { details, ..reported })
 }
 
-/// Whether a torn line says that a condition was false, and not that this is harmless.
-fn begins_as_violation(text: &str) -> bool {
-    let text = text.replace(' ', "");
-    let harmless = ["\"hit\":false", "\"assert_type\":\"sometimes\""];
-    text.contains("\"condition\":false") && !harmless.iter().any(|it| text.contains(it))
+/// Whether a line that cannot be read may have been a failed assertion.
+fn may_be_violation(text: &str, end: LineEnd) -> bool {
+    let text = text.replace(char::is_whitespace, "");
+    if text.matches(KEY).count() > 1 || text.matches("\"condition\":").count() > 1 {
+        return true;
+    }
+    let is_harmless = if text.contains(KEY) {
+        shows_no_failure(&text)
+    } else if text.contains(['{', '"', '}']) {
+        is_other_event(&text)
+    } else {
+        end != LineEnd::TooLong
+    };
+    // A kill a moment earlier would have left no line at all, so only a sign of failure counts.
+    let signs = ["\"condition\":false", "\"must_hit\":false"];
+    !is_harmless && (end != LineEnd::Killed || signs.iter().any(|it| text.contains(it)))
+}
+
+/// Whether the fields of a broken assertion, without spaces, rule out a failure.
+fn shows_no_failure(text: &str) -> bool {
+    // The details may have keys of the same names.
+    let fields = text.split_once("\"details\":").map_or(text, |it| it.0);
+    let has = |key: &str, value: &str| fields.contains(&format!("\"{key}\":{value}"));
+    let is = |kind: &str| has("assert_type", &format!("\"{kind}\""));
+    let (is_true, must_hit) = (has("condition", "true"), has("must_hit", "true"));
+    has("hit", "false")
+        || is("sometimes")
+        || is_true && (must_hit || is("always"))
+        || must_hit && is("reachability")
+}
+
+/// Whether broken JSON without [`KEY`] begins with another key, and is no part of an assertion.
+fn is_other_event(text: &str) -> bool {
+    let key = text.strip_prefix("{\"").and_then(|rest| rest.split('"').next());
+    let mut fields = ["\"must_hit\"", "\"assert_type\"", "\"condition\""].into_iter();
+    key.is_some_and(|key| !KEY.starts_with(key)) && !fields.any(|it| text.contains(it))
 }
 
 /// Text such as `src/log.rs:7 in append`.

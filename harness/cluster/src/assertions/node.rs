@@ -36,7 +36,7 @@ impl NodeAssertions {
     pub(super) fn new(all: Assertions, node: NodeId) -> NodeAssertions {
         let made = NodeAssertions { all, node, is_read: Arc::new(true.into()) };
         if made.access() == NodeAccess::None {
-            made.give_up("Tribunal does not start them on this machine");
+            made.give_up("Tribunal does not start the nodes on this machine");
         }
         made
     }
@@ -68,9 +68,15 @@ impl NodeAssertions {
         }
     }
 
-    /// Gives a new file to one program that starts again with its old variables.
+    /// Notes that Tribunal has killed the node, perhaps within a line.
+    pub(crate) fn note_kill(&self) {
+        self.all.reader().note_kill(|it| it.starts_with(self.folder()));
+    }
+
+    /// Gives a new file to one killed program that starts again with its old variables.
     pub(crate) fn renew(&self, position: usize) {
         let folder = self.folder().join(program_folder(position));
+        self.all.reader().note_kill(|it| it == folder);
         let writer = self.all.reader().close(&folder);
         if let Some(writer) = writer {
             self.all.create(&folder, writer, &[]);
@@ -91,7 +97,7 @@ impl NodeAssertions {
                 _ => variables(&folder),
             });
         }
-        AssertionFile { assertions: self.all.clone(), folder }
+        AssertionFile { assertions: self.all.clone(), folder, is_killed: true }
     }
 
     fn create(&self, folder: &Path, name: String, secrets: &[String], env: &Variables) -> bool {

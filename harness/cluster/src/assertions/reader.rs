@@ -53,6 +53,13 @@ impl Reader {
         self.files.insert(folder.to_owned(), Entry { file, watch, has_more: false });
     }
 
+    /// Notes that Tribunal has killed the programs of the files in these folders.
+    pub(super) fn note_kill(&mut self, is_killed: impl Fn(&Path) -> bool) {
+        for (folder, entry) in &mut self.files {
+            entry.file.is_killed |= is_killed(folder);
+        }
+    }
+
     /// Reads the rest of the file in `folder`, if there is one, and forgets it.
     pub(super) fn close(&mut self, folder: &Path) -> Option<Writer> {
         let Entry { file, watch, .. } = self.files.remove(folder)?;

@@ -3,17 +3,18 @@
 use std::collections::BTreeMap;
 
 use tokio::time::Instant;
-use tribunal_history::assertions::{ASSERTIONS_MAX, Assertion, Evaluation, FAILED_ASSERTION};
-use tribunal_history::{Action, Claim, Digest, NodeId};
+use tribunal_history::assertions::{
+    ASSERTIONS_MAX, Assertion, Evaluation, FAILED_ASSERTION, identity, shortened,
+};
+use tribunal_history::{Action, Claim, NodeId};
 
-use super::line::{LINE_BYTES_MAX, Line, LineEnd, Reported};
+use super::line::{LINE_BYTES_MAX, Line, LineEnd, Reported, objects};
 use crate::Secrets;
 use crate::observations::Observations;
 
 /// Largest number of failed assertions. They have room even beyond [`ASSERTIONS_MAX`].
 pub(super) const FAILURES_MAX: usize = 100;
 /// Largest lengths of texts, in characters.
-const MESSAGE_MAX: usize = 160;
 const PLACE_MAX: usize = 300;
 const DETAILS_MAX: usize = 2_000;
 const QUOTE_MAX: usize = 60;
@@ -93,10 +94,19 @@ impl Tally {
         note(&mut self.warning, writer, &|| what.to_owned());
     }
 
-    pub(super) fn add_line(&mut self, writer: &Writer, bytes: &[u8], end: LineEnd) {
-        let text = String::from_utf8_lossy(bytes);
+    /// Returns the number of its parts, each of which costs as much time as a line.
+    pub(super) fn add_line(&mut self, writer: &Writer, bytes: &[u8], end: LineEnd) -> u64 {
+        let mut count = 0;
+        for object in objects(&String::from_utf8_lossy(bytes)) {
+            self.add_object(writer, object, end);
+            count += 1;
+        }
+        count
+    }
+
+    fn add_object(&mut self, writer: &Writer, text: &str, end: LineEnd) {
         let too_long = || format!("has a line of more than {} MiB", LINE_BYTES_MAX >> 20);
-        match Line::read(&text, end) {
+        match Line::read(text, end) {
             Line::Assertion(reported) => self.add(writer, &reported),
             Line::Other => {}
             Line::Unreadable { reason, may_be_violation } => {
@@ -106,9 +116,9 @@ impl Tally {
                     let what = match end {
                         LineEnd::Whole => format!("has a broken line ({reason})"),
                         LineEnd::TooLong => too_long(),
-                        LineEnd::Torn => "ends within a line".to_owned(),
+                        LineEnd::Torn | LineEnd::Killed => "ends within a line".to_owned(),
                     };
-                    format!("{what}: {}", writer.quote(&text, QUOTE_MAX))
+                    format!("{what}: {}", writer.quote(text, QUOTE_MAX))
                 });
             }
         }
@@ -174,19 +184,5 @@ fn note(flaw: &mut Option<Flaw>, writer: &Writer, what: &dyn Fn() -> String) {
     match flaw {
         None => *flaw = Some(Flaw { text: text(), has_others: false }),
         Some(first) => first.has_others = first.has_others || first.text != text(),
-    }
-}
-
-/// Beginning of a text, on one line.
-fn shortened(text: &str, most: usize) -> String {
-    let plain = text.chars().take(most).map(|it| if it.is_control() { ' ' } else { it });
-    plain.chain(text.chars().nth(most).map(|_| '…')).collect()
-}
-
-/// Printable form of a message. A digest keeps apart those that it had to change.
-fn identity(message: &str) -> String {
-    match shortened(message, MESSAGE_MAX) {
-        same if same == message => same,
-        changed => format!("{changed} #{:016x}", Digest::of(message.as_bytes()).0),
     }
 }

@@ -95,6 +95,44 @@ fn only_a_line_that_may_be_a_violation_leaves_a_doubt() {
 }
 
 #[test]
+fn a_failure_that_is_cut_anywhere_is_no_pass() {
+    let line =
+        failure("a").replacen("{\"condition", r#"{"details": {"hit": false}, "condition"#, 1);
+    let line = line.replace(r#", "details": null"#, "");
+    for at in 1..line.len() - 1 {
+        for text in [&line[..at], &line[at..], &format!("{}\n", &line[..at])] {
+            assert!(read(text).doubt.is_some(), "{text}");
+        }
+    }
+    assert!(read(&failure("a").replace("_assert\"", "_asert\"")).doubt.is_some());
+}
+
+#[test]
+fn a_kill_or_a_visible_success_excuses_a_broken_line() {
+    let doubts = |text: &str, end| {
+        let mut tally = Tally::new(Instant::now(), None);
+        tally.add_line(&writer(), text.as_bytes(), end);
+        tally.results().doubt.is_some()
+    };
+    assert!(!doubts(&failure("a")[..30], LineEnd::Killed));
+    assert!(doubts(&failure("a")[..70], LineEnd::Killed));
+    assert!(!doubts(&line("a\"b", "always", [true; 3]), LineEnd::Whole));
+    assert!(doubts(&line("a\"b", "reachability", [false, true, true]), LineEnd::Whole));
+    assert!(!doubts(r#"{"elected": {"term": NaN}}"#, LineEnd::Whole));
+}
+
+#[test]
+fn a_missing_line_end_hides_no_later_failure() {
+    let met = line("a", "sometimes", [true; 3]);
+    let results =
+        read(&[met.trim_end(), failure("b").trim_end(), failure("c").trim_end()].concat());
+    assert_eq!((failed(&results), results.doubt.is_some()), (vec!["b", "c"], false));
+    let long = met.replace("null", &"7".repeat(2 * LINE_BYTES_MAX));
+    assert!(read(&long).doubt.is_none());
+    assert!(read(&[long.trim_end(), &failure("b")].concat()).doubt.is_some());
+}
+
+#[test]
 fn a_failure_counts_despite_bad_details_or_no_line_end() {
     for details in ["NaN".to_owned(), "[".repeat(500), "7".repeat(2 * LINE_BYTES_MAX)] {
         let results = read(&(failure("a").replace("null", &details) + failure("b").trim_end()));

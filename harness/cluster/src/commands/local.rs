@@ -12,6 +12,7 @@ use tokio::time::timeout;
 use super::{CommandHost, NodeCommand};
 use crate::launching::{ProcessSpec, RecordedProcess, Spawner};
 use crate::process::output::capture;
+use crate::run_tag::RunTag;
 use crate::{BoxFuture, ClusterError, End, Ledger, LogCapture, NodeContext, private_network};
 
 /// Time limit for the rest of the output of a command that has ended. A daemon may keep it open.
@@ -43,6 +44,9 @@ impl CommandHost for LocalCommands {
                 None => Spawner::with_ledger(Arc::clone(&self.ledger)).map_err(reason)?,
             };
             let mut process = ProcessSpec::of_command(command, context, &self.ledger).command();
+            if command.is_tagged {
+                RunTag::of(self.ledger.mark()).attach(&mut process);
+            }
             if let Some(endpoint) = self.endpoint {
                 private_network::admit(&mut process, endpoint).map_err(|it| it.to_string())?;
             }

@@ -31,6 +31,8 @@ pub struct NodeCommand {
     pub task: Option<ContainerTask>,
     /// Number of bytes of output after which the command is killed.
     pub output_bytes_max: Option<u64>,
+    /// Whether even those of its descendants end with the run that have cleared their environment.
+    pub(crate) is_tagged: bool,
 }
 
 /// Makes the command for a node.

@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 use tribunal_history::Nanos;
 
 use super::{CommandEnd, CommandFn, CommandHost, LocalCommands, NodeCommand, shared_here};
-use crate::assertions::NodeAssertions;
+use crate::assertions::{AssertionFile, NodeAssertions};
 use crate::launching::write_named;
 use crate::live::{LogFile, NodePlacement};
 use crate::{BoxFuture, End, LogCapture, NodeContext, Secrets};
@@ -134,13 +134,14 @@ impl CommandRunner {
 
     async fn start(&self, command: &NodeCommand, output: [LogCapture; 2]) -> Result<End, String> {
         let command = &mut command.clone();
-        let _file = self.assertions.as_ref().map(|it| it.give_to_command(command));
+        let mut file = self.assertions.as_ref().map(|it| it.give_to_command(command));
         let host = self.host.as_ref().ok_or("this cluster runs no commands")?;
-        if command.outside.is_none() {
-            return host.run(command, &self.context, output).await;
-        }
         let (ledger, endpoint) = (Arc::clone(host.ledger()), Some(self.endpoint));
-        LocalCommands { ledger, spawner: None, endpoint }.run(command, &self.context, output).await
+        let local = LocalCommands { ledger, spawner: None, endpoint };
+        let host: &dyn CommandHost = if command.outside.is_some() { &local } else { &**host };
+        let end = host.run(command, &self.context, output).await?;
+        file.iter_mut().filter(|_| !end.is_killed).for_each(AssertionFile::note_own_end);
+        Ok(end)
     }
 }
 

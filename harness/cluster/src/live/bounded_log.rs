@@ -13,7 +13,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tribunal_history::{Action, NodeId};
 
-use super::expected_crash::{EXPECTED_MARK, ExpectedCrash};
+use super::LineKind;
+use super::expected_crash::ExpectedCrash;
 use crate::ClusterError;
 use crate::ledger::file_error;
 use crate::observations::Observations;
@@ -137,8 +138,12 @@ impl BoundedLog {
             let lines = bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
             lines.for_each(|line| to.add(*node, Action::Prints, line, None));
         }
-        let marked = self.expected.as_ref().map(|crash| crash.mark(bytes));
-        for part in marked.as_deref().unwrap_or(bytes).chunks(self.bytes_max / 4) {
+        let mut stored = Vec::with_capacity(bytes.len());
+        for line in bytes.split_inclusive(|byte| *byte == b'\n') {
+            let kind = self.expected.as_ref().map_or(LineKind::Ordinary, |it| it.note_line(line));
+            kind.store(line, &mut stored);
+        }
+        for part in stored.chunks(self.bytes_max / 4) {
             if self.length + part.len() > self.bytes_max && self.remove_middle().is_err() {
                 return;
             }
@@ -205,7 +210,7 @@ impl BoundedLog {
                 let Some(at) = all.get(from..to).and_then(|rest| find(rest, text)) else { break };
                 let line = line_around(all, from + at..from + at + text.len());
                 let end = find(&all[line.end..], b"\n").map_or(all.len(), |it| line.end + it);
-                if all[..end].ends_with(EXPECTED_MARK.as_bytes()) {
+                if LineKind::of(&all[..end]) == LineKind::ExpectedCrash {
                     from = end;
                 } else {
                     from = line.end;
@@ -259,14 +264,23 @@ mod tests {
         let path = folder.path().join("log");
         let mut log = BoundedLog::create(&path, BYTES_MAX).unwrap();
         log.kept_texts = vec!["PANIC".into()];
+        log.expected = Some(ExpectedCrash::new(vec!["point".into()]));
         parts.for_each(|part| log.append(part.as_bytes()));
         std::fs::read_to_string(&path).unwrap()
     }
 
     #[test]
     fn expected_crashes_do_not_push_another_out_of_a_cut_log() {
-        let line = |at| format!("PANIC {at}{}\n", if at == 500 { "" } else { EXPECTED_MARK });
+        let line = |at| format!("PANIC {at}{}\n", if at == 500 { "" } else { " point" });
         assert!(stored((0..1_000).map(line)).contains("PANIC 500\n"));
+    }
+
+    #[test]
+    fn a_line_that_quotes_an_expected_crash_is_not_expected() {
+        let expected = stored(["PANIC point\n".into()].into_iter());
+        let quote = stored([expected.replace("point", "nil")].into_iter());
+        let kinds = [expected, quote].map(|it| LineKind::of(it.as_bytes()));
+        assert_eq!(kinds, [LineKind::ExpectedCrash, LineKind::Ordinary]);
     }
 
     #[test]

@@ -114,6 +114,7 @@ impl Dispatcher {
                 state: NodeState::Down,
                 admin: None,
                 roles: None,
+                is_wiped: false,
             }));
             let options = NodeSupervisorOptions {
                 node,

@@ -1,12 +1,8 @@
 //! Crash that an own fault asks for, which its target announces in a log.
-//!
-//! The log itself marks such a line. The mark then survives cuts and copies of the log, and tells
-//! a reader why the line is no violation.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// End of a stored line that announces an expected crash.
-pub const EXPECTED_MARK: &str = " [tribunal: a fault asked for this]";
+use super::LineKind;
 
 /// Number of characters of the line in the evidence.
 const LINE_CHARS_MAX: usize = 200;
@@ -37,21 +33,16 @@ impl ExpectedCrash {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns these lines with their marks.
-    pub(super) fn mark(&self, lines: &[u8]) -> Vec<u8> {
-        let (mut state, mut marked) = (self.state(), Vec::with_capacity(lines.len()));
-        for line in lines.split_inclusive(|byte| *byte == b'\n') {
-            let text = String::from_utf8_lossy(line);
-            if state.texts.iter().any(|it| text.contains(it)) {
-                let shown = text.trim().chars().filter(|it| !it.is_control());
-                state.line.get_or_insert_with(|| shown.take(LINE_CHARS_MAX).collect());
-                state.is_dying = true;
-                marked.extend([line.trim_ascii_end(), EXPECTED_MARK.as_bytes(), b"\n"].concat());
-            } else {
-                marked.extend_from_slice(line);
-            }
+    /// Notes a line of the node, and returns its kind.
+    pub(super) fn note_line(&self, line: &[u8]) -> LineKind {
+        let (mut state, text) = (self.state(), String::from_utf8_lossy(line));
+        if !state.texts.iter().any(|it| text.contains(it)) {
+            return LineKind::Ordinary;
         }
-        marked
+        let shown = text.trim().chars().filter(|it| !it.is_control());
+        state.line.get_or_insert_with(|| shown.take(LINE_CHARS_MAX).collect());
+        state.is_dying = true;
+        LineKind::ExpectedCrash
     }
 
     /// Notes the end of an incarnation. Returns true if it had announced the crash.
@@ -95,8 +86,8 @@ mod tests {
     fn a_line_excuses_itself_and_one_end() {
         let crash = ExpectedCrash::new(vec!["point".into()]);
         assert!(!crash.note_end());
-        let marked = crash.mark(b"panic: point\r\npanic: nil\n");
-        assert_eq!(marked, format!("panic: point{EXPECTED_MARK}\npanic: nil\n").as_bytes());
+        assert_eq!(crash.note_line(b"panic: point\r\n"), LineKind::ExpectedCrash);
+        assert_eq!(crash.note_line(b"panic: nil\n"), LineKind::Ordinary);
         assert_eq!([crash.note_end(), crash.note_end()], [true, false]);
     }
 }

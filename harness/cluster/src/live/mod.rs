@@ -16,6 +16,7 @@ mod expected_crash;
 mod full_disk;
 mod host;
 mod incarnation;
+mod line_kind;
 mod link_supervisor;
 mod live_cluster;
 mod logs;
@@ -34,9 +35,9 @@ mod text;
 
 pub use bounded_log::LOG_CUT_NOTICE;
 pub use equipment::Equipment;
-pub use expected_crash::EXPECTED_MARK;
 pub use full_disk::{DISK_IS_FULL, room};
 pub use host::{End, Host, HostSetup, Launcher, Links, Loss, NodePlacement, NodeProcess};
+pub use line_kind::LineKind;
 pub use live_cluster::{LiveCluster, LiveOptions};
 pub(crate) use logs::LogFile;
 pub use logs::{LogCapture, Logs};

@@ -102,6 +102,7 @@ pub(super) struct NodeStatus {
     pub(super) admin: Option<Admin>,
     /// Role source and client address, if the node has no admin channel.
     pub(super) roles: Option<(RoleSource, SocketAddr)>,
+    pub(super) is_wiped: bool,
 }
 
 /// Starts, signals and reaps the processes of a node.
@@ -417,6 +418,7 @@ impl NodeSupervisor {
         // the kill.
         let is_end_requested =
             current.is_end_requested && end.as_ref().is_ok_and(|end| end.is_killed);
+        self.options.assertions.iter().filter(|_| is_end_requested).for_each(|it| it.note_kill());
         let (mut blames_host, how) = match &end {
             Ok(end) => (current.blames_host(end), end.words.clone()),
             Err(error) => (true, format!("its end cannot be read: {error}")),
@@ -474,7 +476,8 @@ impl NodeSupervisor {
             Control::Roles(source) => Some((source.clone(), self.options.place.endpoint)),
             Control::AdminChannel(_) | Control::None => None,
         });
-        let status = NodeStatus { state: self.state(), admin, roles };
+        let is_wiped = self.files == Files::Wiped;
+        let status = NodeStatus { state: self.state(), admin, roles, is_wiped };
         *self.options.status.lock().unwrap_or_else(PoisonError::into_inner) = status;
     }
 

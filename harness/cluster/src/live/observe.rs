@@ -95,7 +95,8 @@ mod tests {
             })
         }));
         let roles = Some((source, ([127, 0, 0, 1], 0).into()));
-        let status = Arc::new(Mutex::new(NodeStatus { state, admin: None, roles }));
+        let status =
+            Arc::new(Mutex::new(NodeStatus { state, admin: None, roles, is_wiped: false }));
         Observed { node: NodeId(1), status, faults: Arc::new(Mutex::new(ActiveFaults::new())) }
     }
 

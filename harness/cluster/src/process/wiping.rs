@@ -67,7 +67,9 @@ pub async fn count_files(folder: &Path) -> Option<usize> {
             for entry in std::fs::read_dir(folder).ok()? {
                 let entry = entry.ok()?;
                 let kind = entry.file_type().ok()?;
-                folders.extend(kind.is_dir().then(|| entry.path()));
+                // A mounted disk keeps a second name of each file there.
+                let is_pool = entry.file_name() == tribunal_disk::POOL;
+                folders.extend((kind.is_dir() && !is_pool).then(|| entry.path()));
                 files += usize::from(kind.is_file() && may_be_data(&entry.path()));
                 left = left.checked_sub(1)?;
             }

@@ -22,7 +22,7 @@ use super::names::NAMES_MAX;
 use super::pages::{PAGE, touched};
 
 /// Name of the pool in the backing directory. The node does not see it.
-pub(super) const POOL: &str = ".tribunal-inodes";
+pub const POOL: &str = ".tribunal-inodes";
 
 /// Largest number of backing files that are open at a time.
 const OPEN_FILES_MAX: usize = 16;

@@ -29,6 +29,7 @@ use nix::errno::Errno;
 use nix::fcntl::OFlag;
 
 use self::backing::Backing;
+pub use self::backing::POOL;
 pub(crate) use self::cut::PastCuts;
 pub use self::damage::Damage;
 pub(crate) use self::data::FILE_BYTES_MAX;

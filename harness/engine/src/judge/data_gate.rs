@@ -8,6 +8,8 @@ use tribunal_cluster::DiskUse;
 use tribunal_history::FaultFamily::{Disk, DiskLoss, Power};
 use tribunal_history::{Check, DiskFault, FaultKind, FaultRecord, GateKind, Group, NodeId, Record};
 
+use crate::run::Fitting;
+
 /// Largest number of files that the gate names.
 const FILES_MAX: usize = 5;
 /// Largest number of characters that it shows of a path.
@@ -19,6 +21,8 @@ const WRITE_DATA: &str = "keep the data under {data}; if the system stores nothi
                           and disk out of --nemesis and of its [[claim]]";
 const OWN_VOLUME: &str = "keep the data in `volumes` instead of `shared`; if the node has no data \
                           there, list that pattern in `not-data` of system.toml";
+const WATCH_FILES: &str = "use --cluster namespace with FUSE, which watches the nodes' files; or, \
+                           if all data is under {data}, write not-data = [\"*\"] in system.toml";
 const AIM_AT_DATA: &str = "leave out --time-limit, or name that group, as in --nemesis power:GROUP";
 
 /// Failed gate if a node that got such a fault keeps its data elsewhere, or has none. `disks` has
@@ -57,16 +61,18 @@ pub(crate) fn data_gate(
     Some(GateKind::DataReached.check(false, figure, WRITE_DATA))
 }
 
-/// Failed gate if a wiped node has kept a shared volume. `volumes` has the paths of each node.
-pub(crate) fn shared_volume_gate(
-    record: &Record,
-    volumes: &[Vec<String>],
-    not_data: &[String],
-) -> Option<Check> {
+/// Failed gate if a wiped node has kept a shared volume, or may have kept other files unnoticed.
+pub(crate) fn wipe_gate(record: &Record, fitting: &Fitting) -> Option<Check> {
+    let Fitting { shared_volumes, not_data, has_unwatched_files, .. } = fitting;
     let faults = storage_faults(record).flat_map(|it| &it.resolved);
     let wipes = faults.filter(|it| it.kind == FaultKind::Disk(DiskFault::Wipe));
-    let figure = wipes.flat_map(|it| &it.nodes).find_map(|node| {
-        let mut all = volumes.get(node.slot())?.iter().map(|path| format!("{path}/*"));
+    let mut wiped = wipes.flat_map(|it| &it.nodes);
+    if *has_unwatched_files && !not_data.iter().any(|it| it == "*") {
+        let figure = format!("{} may have kept data outside {{data}} in its wipe", wiped.next()?);
+        return Some(GateKind::DataReached.check(false, figure, WATCH_FILES));
+    }
+    let figure = wiped.find_map(|node| {
+        let mut all = shared_volumes.get(node.slot())?.iter().map(|path| format!("{path}/*"));
         let kept = all.find(|files| !not_data.iter().any(|it| is_named(files, it)))?;
         Some(format!("the wipe of {node} left {}, a shared volume", end_of(Path::new(&kept))))
     })?;

@@ -1,7 +1,7 @@
 //! Table of the violations that *last*: if a prefix of a record has one, the same checker finds a
 //! violation in the whole record. docs/design/online.md gives the reasons.
 
-use tribunal_checkers::Checker;
+use tribunal_checkers::{Checker, JOB_NEVER_ENDS};
 use tribunal_history::{FaultRecord, Finding, Injection, Nanos};
 
 pub(super) const LINEARIZABLE: &str = "linearizable";
@@ -52,7 +52,7 @@ fn passing_anomalies(checker: &str, has_unique_values: bool) -> Option<&'static 
         "total-queue" | "set-full" => &["lost element"],
         "log" => &["group skip"],
         // A later fault gives the job more time.
-        "word-count" => &["job never ends"],
+        "word-count" => &[JOB_NEVER_ENDS],
         // These are shares of the whole run.
         "failure-detector" => &["wrong suspicions"],
         "listings" => &["living instance removed", "black hole"],

@@ -1,6 +1,6 @@
 //! Decides what one violation means for its run.
 
-use tribunal_checkers::{Checker, FailureDetector, NoCrash};
+use tribunal_checkers::{Checker, FailureDetector, JOB_NEVER_ENDS, NoCrash};
 use tribunal_history::{
     Claim, FaultFamily, Finding, Nanos, Phase, Promise, Record, RunState, Trial,
 };
@@ -13,8 +13,6 @@ use super::lasting::NOTHING_INVENTED;
 
 /// Shortest hold after which a program may rightly take its thread for stuck, and give up.
 const STUCK_MIN: Nanos = Nanos::from_secs(1);
-/// Anomaly with a deadline, under a promise that has none.
-const JOB_NEVER_ENDS: &str = "job never ends";
 
 /// Facts about a run that its record lacks, and on which the meaning of a violation depends.
 #[derive(Clone, Debug, Default)]

@@ -17,11 +17,12 @@ impl RunOutput {
         violations.sort_by_key(|it| it.at);
         self.findings.extend(violations);
         self.findings.extend(doubt.map(|it| unknown(words(it))));
-        let unread = unread_nodes.map(|it| format!("those of nodes are not read, because {it}"));
+        let unread = unread_nodes
+            .map(|it| format!("those of nodes are not read, so a false one goes unnoticed: {it}"));
         let notes = unread.into_iter().chain(warning.map(words));
         let coverage = AssertionCoverage::of(&assertions);
         self.health.extend(coverage.summary());
-        self.health.extend(notes.map(|it| GateKind::Assertions.row(it)));
+        self.health.extend(notes.map(|it| GateKind::AssertionNote.row(it)));
         self.health.extend(coverage.rows());
         if !assertions.is_empty() {
             let written = folder.replace_json(ASSERTIONS_FILE, &assertions);

@@ -7,7 +7,7 @@ use tribunal_cluster::DiskUse;
 
 use super::RunOutput;
 use super::masking::Masking;
-use crate::judge::{data_gate, failed_start, shared_volume_gate, spared_data_gate};
+use crate::judge::{data_gate, failed_start, spared_data_gate, wipe_gate};
 use crate::run::Fitting;
 
 impl RunOutput {
@@ -21,7 +21,7 @@ impl RunOutput {
         masking: &Masking,
     ) {
         let folder = folder.canonicalize().unwrap_or_default();
-        let kept = shared_volume_gate(&self.record, &fitting.shared_volumes, &fitting.not_data);
+        let kept = wipe_gate(&self.record, fitting);
         if let Some(mut gate) = data_gate(&self.record, &disks, &fitting.not_data, &folder).or(kept)
         {
             gate.figure = masking.text(&gate.figure);

@@ -94,6 +94,8 @@ pub(super) struct FaultEntry {
     pub(super) invoked: u64,
     /// Number of operations that were in progress at the nodes of a live power cut.
     pub(super) interrupted: u64,
+    /// Number of ended runs of test commands that have met the fault.
+    pub(super) commands: u64,
     /// Number of operations that were invoked and ended `ok` while the fault was in force.
     pub(super) ok: u64,
     /// Parts of `invoked` and `ok` that went to the nodes which the fault affects.
@@ -124,6 +126,7 @@ impl FaultEntry {
             is_hindered: false,
             invoked: 0,
             interrupted: 0,
+            commands: 0,
             ok: 0,
             on_targets: (0, 0),
         }

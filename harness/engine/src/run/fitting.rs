@@ -51,6 +51,10 @@ pub struct Fitting {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shared_volumes: Vec<Vec<String>>,
+    /// Whether nodes could keep data that no wipe deletes, and no tracer finds.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub has_unwatched_files: bool,
     /// Place where the run leaves its observations when it ends; `None` if it keeps none.
     #[doc(hidden)]
     #[serde(skip)]

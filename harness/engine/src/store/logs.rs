@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use tribunal_cluster::EXPECTED_MARK;
+use tribunal_cluster::LineKind;
 use tribunal_history::{FaultRecord, LogExcerpt, LogMatch, Nanos, NodeId};
 
 use super::RunFolder;
@@ -136,7 +136,7 @@ pub fn log_matches(folder: &RunFolder, texts: Option<&[String]>) -> Vec<LogMatch
         each_line(&path, |line, _| {
             number += 1;
             let follows_panic = std::mem::take(&mut is_in_panic);
-            if line.ends_with(EXPECTED_MARK) {
+            if LineKind::of(line.as_bytes()) == LineKind::ExpectedCrash {
                 if std::mem::take(&mut is_in_traceback) || follows_panic {
                     matches.pop();
                     found -= 1;
@@ -232,9 +232,10 @@ mod tests {
         let folder = RunFolder::create(store.path(), "a").unwrap();
         let node = folder.path().join("nodes/n1");
         std::fs::create_dir_all(&node).unwrap();
+        let mark = " [tribunal: a fault asked for this]";
         let expected = format!(
-            "panic: a{EXPECTED_MARK}\nthread 'main' panicked at a.rs:1:1:\na{EXPECTED_MARK}\n\
-             Traceback (most recent call last):\n  File a\nError: a{EXPECTED_MARK}\n"
+            "panic: a{mark}\nthread 'main' panicked at a.rs:1:1:\na{mark}\n\
+             Traceback (most recent call last):\n  File a\nError: a{mark}\n"
         );
         let log = format!("{}panic: nil\n{expected}", expected.repeat(MATCHES_MAX));
         std::fs::write(node.join("stderr.log"), log).unwrap();

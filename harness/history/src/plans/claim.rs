@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::assertions::{FAILED_ASSERTION, allowed_message, checker_of, identity};
 use crate::{FaultFamily, FaultLimit, FaultProfile, Promise};
 
 /// Promises of a system, each with the faults under which it holds. A run must keep the promise of
@@ -55,11 +56,13 @@ impl ClaimLevel {
     /// transactions also allows its milder forms, which need the order of processes or real time.
     pub fn permits(&self, checker: &str, anomaly: &str) -> bool {
         let plain = anomaly.trim_end_matches("-process").trim_end_matches("-realtime");
+        // A finding has only the beginning of a long message.
+        let mut messages = self.allows.iter().filter_map(|it| allowed_message(it));
         [anomaly, plain].into_iter().any(|anomaly| {
             let of_checker = format!("{checker}: {anomaly}");
             let mut allowed = self.allows.iter().chain(&self.by_design);
             allowed.any(|allowed| *allowed == anomaly || *allowed == of_checker)
-        })
+        }) || anomaly == FAILED_ASSERTION && messages.any(|it| checker_of(&identity(it)) == checker)
     }
 
     /// Text for reports, such as `linearizable under partition, kill`.

@@ -16,7 +16,7 @@ const SHRINK_SETTINGS: [&str; 5] = ["shrunk by", "shrunk from", "shrunk faults",
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 23] = [
+    const FIXED: [GateKind; 24] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -40,6 +40,7 @@ impl GateKind {
         GateKind::WorldGaps,
         GateKind::Holds,
         GateKind::Assertions,
+        GateKind::AssertionNote,
     ];
 
     /// Kind of a stored gate with this name.
@@ -86,6 +87,7 @@ impl GateKind {
             GateKind::WorldGaps => ["gaps of the virtual world", ""],
             GateKind::Holds => ["held threads", ""],
             GateKind::Assertions => ["assertions", ""],
+            GateKind::AssertionNote => ["note on assertions", ""],
             GateKind::Assertion(message) => [ASSERTION, message],
             GateKind::Threshold(limit) => [THRESHOLD, limit],
             GateKind::Other(name) => [name, ""],

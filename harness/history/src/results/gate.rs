@@ -59,8 +59,10 @@ pub enum GateKind {
     WorldGaps,
     /// Threads that the holds of a virtual run kept waiting.
     Holds,
-    /// Coverage of the assertions inside the system, or a note about their files.
+    /// Coverage of the assertions inside the system.
     Assertions,
+    /// Assertions that were not read, or not reported.
+    AssertionNote,
     /// Result of the assertion with this message.
     Assertion(String),
 }

@@ -29,6 +29,7 @@ impl RunningBatch<'_> {
             self.merge_status(Status::Threshold);
         }
         rows.extend(self.tallies.assertions.summary());
+        rows.extend(self.tallies.assertion_notes.iter().cloned());
         rows.extend(self.tallies.assertions.rows());
         self.batch.coverage = rows;
         // Log the totals only once, so that no run is counted twice.

@@ -52,6 +52,9 @@ pub(crate) struct Tallies {
     pub(super) partitions: PartitionTotals,
     #[serde(default)]
     pub(super) assertions: AssertionCoverage,
+    /// Notes on assertions of the first run that had any. A run that passes leaves no report.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) assertion_notes: Vec<Check>,
 }
 
 /// Gates as a key in a checkpoint, which has one name in each line.

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use tribunal_engine::RunFolder;
-use tribunal_history::Status;
 use tribunal_history::assertions::AssertionCoverage;
+use tribunal_history::{GateKind, Status};
 use tribunal_reports::partition_totals;
 
 use super::RunningBatch;
@@ -134,6 +134,10 @@ impl RunningBatch<'_> {
         self.mark_evaluated(number);
         if self.is_continuable && status != Status::Interrupted {
             self.tallies.partitions.add(&partition_totals(&done.trial, &done.record));
+        }
+        if self.tallies.assertion_notes.is_empty() {
+            let notes = done.trial.health.iter().filter(|it| it.kind() == GateKind::AssertionNote);
+            self.tallies.assertion_notes.extend(notes.cloned());
         }
         self.tallies.assertions.absorb(AssertionCoverage::of(&done.assertions(self.context)));
         if in_batch != status {

@@ -136,7 +136,26 @@ impl PreparedTest {
             // Only the disk of power cuts sees these calls.
             kinds.push(FaultKind::Power);
         }
+        if kinds.contains(&FaultKind::Disk(DiskFault::Wipe)) && self.can_watch_files() {
+            kinds.push(FaultKind::Power);
+        }
         kinds
+    }
+
+    /// Whether the nodes can get the equipment of power cuts unasked. It finds the data that a wipe
+    /// misses.
+    fn can_watch_files(&self) -> bool {
+        matches!(self.cluster.driver, Driver::Namespaces | Driver::World)
+            && self.system.programs().is_some_and(|it| self.disk_for_file_times(it).is_some())
+    }
+
+    /// Whether data could outlast a wipe without anybody noticing.
+    pub(super) fn has_unwatched_files(&self, machines: Option<MachineOptions>) -> bool {
+        let Some(folder) = self.system.folder() else { return false };
+        // A wipe replaces the whole container, and its shared volumes have a gate of their own.
+        let loses_all =
+            matches!(self.cluster.driver, Driver::Containers) && !folder.nodes_use_shared();
+        !loses_all && !machines.is_some_and(|it| it.covers(FaultKind::Power))
     }
 
     /// Tracer and disk of the nodes; `None` if no fault of the run needs them.

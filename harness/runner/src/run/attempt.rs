@@ -202,6 +202,7 @@ pub(super) fn judge_live(
         let written = write_inputs(folder, &begun, prepared.test());
         output.harness_errors.extend(written.err().map(|it| it.message));
     }
+    output.health.extend(super::assertions::unreported(&prepared.claim(), folder));
     let mut unrecovered = no_recovery(&output, patience.limit(&prepared.plan));
     output.findings.extend(unrecovered.take_if(|_| patience == Patience::Extended));
     let (trial, record) = post_run::conclude(begun, folder, prepared, output, stall, interrupts);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tribunal_checkers::{CHECKERS, Checker, judge_of};
 use tribunal_cluster::commands::FAILED_CHECK;
 use tribunal_engine::{PROGRESS, RECOVERY};
-use tribunal_history::assertions::FAILED_ASSERTION;
+use tribunal_history::assertions::{FAILED_ASSERTION, allowed_message};
 use tribunal_history::{Claim, Object, Promise};
 use tribunal_reports::clean;
 use tribunal_workloads::Workload;
@@ -46,9 +46,8 @@ fn unknown_anomalies(claim: &Claim) -> Vec<String> {
         let name = clean(name, NAME_MAX);
         format!("the claim allows '{name}', but no checker reports this anomaly; {advice}")
     };
-    // Nobody knows the messages of assertions in advance.
-    let of_assertion = format!("': {FAILED_ASSERTION}");
-    let is_unknown = |name: &&String| !known.contains(*name) && !name.ends_with(&of_assertion);
+    // Nobody knows the messages of assertions in advance, so the result has that warning.
+    let is_unknown = |name: &&String| !known.contains(*name) && allowed_message(name).is_none();
     allowed.into_iter().filter(is_unknown).map(warning).collect()
 }
 

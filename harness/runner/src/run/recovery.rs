@@ -44,8 +44,15 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
     let calls = record.history.calls();
     let (subject, lack) = if failed(GateKind::Recovery).is_some() {
         let nodes = stopped_serving(output, &calls, (first_fault, healed));
-        let names = nodes.iter().map(NodeId::to_string).reduce(|all, next| all + ", " + &next)?;
-        (names.clone(), format!("no operation on {names} ended ok"))
+        match nodes.iter().map(NodeId::to_string).reduce(|all, next| all + ", " + &next) {
+            Some(names) => (names.clone(), format!("no operation on {names} ended ok")),
+            None if record.test().own.commands => {
+                let run = silent_command(&calls, healed, Nanos(limit.0 / 2))?;
+                let name = format!("command '{}'", record.history.function_name(run.function));
+                (name.clone(), format!("{name} never passed again"))
+            }
+            None => return None,
+        }
     } else if failed(GateKind::Writes).is_some() {
         (String::new(), "no write ended ok".to_owned())
     } else {
@@ -129,6 +136,22 @@ fn stopped_serving(
     let unready = output.record.faults.iter().filter(|it| is_unhealed(it)).flat_map(targets);
     let unready = unready.filter(|node| last_state(output, *node) != Some(NodeState::Running));
     silent.chain(unready).filter(|node| before.contains(node) && !after.contains(node)).collect()
+}
+
+/// A run of a test command that had answers before the heal, and none since, although it was tried
+/// for the time `least` and against each node that serves.
+fn silent_command(calls: &[Call], healed: Nanos, least: Nanos) -> Option<&Call> {
+    let later = || calls.iter().filter(|call| call.invoked_at >= healed);
+    let answered = later().filter(|it| it.result().is_some());
+    let serving: BTreeSet<_> = answered.map(|it| it.node).collect();
+    let mut seen = BTreeSet::new();
+    later().filter(|it| seen.insert(it.function)).find(|first| {
+        let runs = || later().filter(|it| it.function == first.function);
+        runs().all(|it| it.result().is_none())
+            && runs().any(|it| it.completed_at >= Some(first.invoked_at + least))
+            && serving.iter().all(|node| runs().any(|it| it.node == *node))
+            && calls.iter().any(|it| it.function == first.function && it.result().is_some())
+    })
 }
 
 /// A read of a key that was tried both before and after `halfway`, and never answered since the

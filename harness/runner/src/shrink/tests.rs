@@ -1,14 +1,17 @@
-//! Tests that the recorded plan of a run reproduces the run.
+//! Tests that the recorded plan of a run reproduces the run, and of the tries that count.
 
 use std::sync::atomic::AtomicU32;
 
-use tribunal_history::{PhaseSpan, Plan, Record, jsonl};
+use tribunal_checkers::own_finding;
+use tribunal_engine::RunFolder;
+use tribunal_history::{PhaseSpan, Plan, Record, Verdict, jsonl};
 use tribunal_nodes::in_core;
 
+use super::oracle::failure_in;
 use crate::context::Context;
 use crate::plan::recorded::record_plan;
 use crate::plan::{PreparedTest, prepare, run_options};
-use crate::run::sim;
+use crate::run::{begun_for_tests, failure_kinds, sim};
 use crate::settings::Settings;
 
 /// Events of a run that are visible to clients, nodes and the nemesis.
@@ -155,5 +158,26 @@ fn a_node_that_left_stays_away_in_the_recorded_plan() {
         let (plan, _) = plan.to_released();
         assert!(plan.schedule.faults.iter().any(|fault| fault.is_departure()), "seed {seed}");
         assert_eq!(difference(&settings), None);
+    }
+}
+
+#[test]
+fn a_virtual_try_must_show_the_same_anomaly() {
+    let store = tempfile::tempdir().unwrap();
+    let folder = RunFolder::create(store.path(), "a").unwrap();
+    let settings = Settings { cluster: Some("sim".into()), ..Settings::default() };
+    let prepared = prepare(&settings, &Context::new(store.path())).unwrap();
+    let mut trial = begun_for_tests(&folder, &prepared);
+    let finding = |anomaly| own_finding("linearizable", Verdict::Invalid, anomaly, String::new());
+    (trial.verdict, trial.findings) = (Verdict::Invalid, vec![finding("lost write")]);
+    let target = failure_kinds(&trial).remove(0);
+    for (cluster, anomaly, counts) in [
+        ("virtual", "lost write", true),
+        ("virtual", "stale read", false),
+        ("process", "stale read", true),
+    ] {
+        (trial.plan.cluster, trial.findings) = (cluster.into(), vec![finding(anomaly)]);
+        let found = failure_in(&trial, &Record::default(), &target);
+        assert_eq!(found.is_some(), counts, "{cluster}: {anomaly}");
     }
 }

@@ -39,9 +39,13 @@ pub(super) struct ContainerTable {
     workdir: Option<Text>,
     /// Host name. The default is the node's name.
     hostname: Option<Text>,
-    /// Further names by which nodes, jobs and client programs find the node. If several nodes share
-    /// a name, most programs use the first.
+    /// Further names by which nodes and jobs find the node. If several nodes share a name, most
+    /// programs use the first.
     hosts: Vec<Text>,
+    /// With `true` in any table, client programs and outside commands know the host names of all
+    /// containers. They then run in a user namespace, without `sudo`. `published` implies it.
+    #[serde(rename = "client-hosts")]
+    client_hosts: bool,
     /// Further entries of this container's `/etc/hosts`, such as `{ mail = "127.0.0.1" }`.
     #[serde(rename = "extra-hosts")]
     extra_hosts: BTreeMap<String, Spanned<IpAddr>>,
@@ -72,12 +76,13 @@ pub(super) struct ContainerTable {
     /// For each path in the container, its content. Here and in host names you can use `{node}`,
     /// `{index}`, `{group…}`, `{option.…}` and `{env.…}`.
     texts: BTreeMap<String, Text>,
-    /// Memory limit, such as `"2GiB"`, unless `--option container-memory` is given. The default is
-    /// no limit.
+    /// Memory limit, such as `"2GiB"` or `"unlimited"`, unless `--option container-memory` is
+    /// given. The default is 1 GiB.
     memory: Option<Spanned<OptionValue>>,
     /// Processor limit, such as `"0.5"`, unless `--option container-cpus` is given.
     cpus: Option<Spanned<OptionValue>>,
-    /// Limit of processes and threads, unless `--option container-pids` is given.
+    /// Limit of processes and threads, or `"unlimited"`, unless `--option container-pids` is
+    /// given. The default is 512.
     pids: Option<Spanned<OptionValue>>,
     /// Size of `/dev/shm`, such as `"256MiB"`.
     shm: Option<Spanned<OptionValue>>,
@@ -173,10 +178,14 @@ impl Reader<'_> {
             let refuse = |help| self.error(value.span(), "this limit is not possible", help);
             parse(&value.get_ref().to_text()).map(Some).map_err(refuse)
         };
+        let liftable = |value: &Option<Spanned<OptionValue>>, parse: ParseLimit| match value {
+            Some(it) if it.get_ref().to_text() == "unlimited" => Ok(Some(NO_LIMIT)),
+            _ => limit(value, parse),
+        };
         let mut settings = ContainerSettings::default();
-        settings.memory = limit(&table.memory, parse_memory)?;
+        settings.memory = liftable(&table.memory, parse_memory)?;
         settings.nano_cpus = limit(&table.cpus, parse_cpus)?;
-        settings.pids = limit(&table.pids, parse_pids)?;
+        settings.pids = liftable(&table.pids, parse_pids)?;
         settings.shm = limit(&table.shm, parse_memory)?;
         for (name, limit) in &table.ulimits {
             let [soft, hard] = limit.get_ref()[..] else {
@@ -341,8 +350,6 @@ impl Container {
         settings.hosts = self.hosts.iter().map(|it| it.fill(values)).collect();
         settings.texts =
             self.texts.iter().map(|(path, it)| (path.clone(), it.fill(values))).collect();
-        settings.memory.get_or_insert(NO_LIMIT);
-        settings.pids.get_or_insert(NO_LIMIT);
         // The user's options come before the folder's limits.
         settings.memory.take_if(|_| plan.options.contains_key("container-memory"));
         settings.nano_cpus.take_if(|_| plan.options.contains_key("container-cpus"));

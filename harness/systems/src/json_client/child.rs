@@ -208,7 +208,9 @@ impl Child {
         let mut rest = Vec::new();
         // Wait for the end of the output, which comes at the latest with the end of the process.
         let ended = async { while self.output.read_buf(&mut rest).await.is_ok_and(|n| n > 0) {} };
-        let _ = timeout(END_TIMEOUT, ended).await;
+        if timeout(END_TIMEOUT, ended).await.is_ok() {
+            self.assertion_file.iter_mut().for_each(AssertionFile::note_own_end);
+        }
     }
 }
 
@@ -216,7 +218,9 @@ impl Drop for Child {
     fn drop(&mut self) {
         self.reading_errors.abort();
         // A client that has ended by itself keeps what it has started, such as a shared tunnel.
-        let _ = self.process.try_wait();
+        if let Ok(Some(_)) = self.process.try_wait() {
+            self.assertion_file.iter_mut().for_each(AssertionFile::note_own_end);
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Loss of all data of a node, of which nobody tells the system.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::path::Path;
 
 use tokio::time::{Instant, timeout_at};
 use tribunal_history::NodeState;
@@ -45,17 +46,22 @@ impl NodeSupervisor {
         killed.and(NodeOutcome::done(format!("{what} of {node} deleted")))
     }
 
-    /// Number of files beyond those that the run gave to the node, if its host can tell. A disk of
-    /// its own has the gate of all disk faults instead.
+    /// Number of files that the node has added or changed, if its host can tell.
     async fn written_files(&mut self, by: Instant) -> Option<usize> {
-        if self.has_disk() {
-            return None;
-        }
-        let given = (self.options.spec)(&self.options.first_context()).files;
-        let given: BTreeSet<String> =
-            given.into_iter().map(|(name, _)| name).filter(|it| may_be_data(it.as_ref())).collect();
         let files = data_folder(&self.options.folder, self.options.node);
+        let folder = &self.options.place.data;
+        let mut given =
+            BTreeMap::from_iter((self.options.spec)(&self.options.first_context()).files);
+        given.retain(|name, text| may_be_data(name.as_ref()) && !differs(&folder.join(name), text));
         let counted = self.options.place.launcher.count_files(&files);
         timeout_at(by, counted).await.ok()??.checked_sub(given.len())
     }
+}
+
+/// Whether this machine has the file, with another content.
+fn differs(path: &Path, content: &[u8]) -> bool {
+    let file = path.symlink_metadata().ok().filter(|it| it.is_file());
+    file.is_some_and(|file| {
+        file.len() != content.len() as u64 || std::fs::read(path).is_ok_and(|it| it != content)
+    })
 }

@@ -34,9 +34,17 @@ impl StepRunner {
                 let _ = results.send(cluster.run_test_after(test).await);
             }
             for step in &cluster.steps.steps {
-                if let Moment::Check(violation) = step.moment {
-                    let _ = results.send(cluster.check(step, violation).await);
-                }
+                let Moment::Check(violation) = step.moment else { continue };
+                let result = match cluster.stand_in(step.node) {
+                    None => cluster.check(step, violation).await,
+                    Some(_) if cluster.runs_on_another_node(step) => continue,
+                    Some(node) => {
+                        let moved = Step { node, ..step.clone() };
+                        let result = cluster.check(&moved, violation).await;
+                        Ok(of_stand_in(("step", &step.name), node, result))
+                    }
+                };
+                let _ = results.send(result);
             }
             for step in cluster.steps.at(Moment::AfterRun) {
                 let (runner, command) = cluster.command_of(step);
@@ -56,6 +64,19 @@ impl SteppedCluster {
     pub(super) fn is_running(&self, node: NodeId) -> bool {
         let status = &self.nodes[node.slot()].status;
         status.lock().unwrap_or_else(PoisonError::into_inner).state == NodeState::Running
+    }
+
+    /// Running node of the same group, if this one stays down after a wipe, as it may.
+    pub(super) fn stand_in(&self, node: NodeId) -> Option<NodeId> {
+        let status = &self.nodes[node.slot()].status;
+        let is_wiped = status.lock().unwrap_or_else(PoisonError::into_inner).is_wiped;
+        let group = self.steps.stages.iter().find(|it| it.nodes.contains(&node))?;
+        let other = group.nodes.iter().copied().find(|it| self.is_running(*it));
+        other.filter(|_| is_wiped && !self.is_running(node))
+    }
+
+    fn runs_on_another_node(&self, step: &Step) -> bool {
+        self.steps.at(step.moment).any(|it| it.name == step.name && self.is_running(it.node))
     }
 
     async fn check(&self, step: &Step, violation: i32) -> StepResult {
@@ -81,6 +102,17 @@ impl SteppedCluster {
             "failed, but from outside it cannot reach the socket in {data}; run it at the node",
         )
     }
+}
+
+/// Finding of a check that ran in place of a wiped node. It may have needed that very node.
+pub(super) fn of_stand_in(check: (&str, &str), node: NodeId, result: StepResult) -> Finding {
+    let found = result.unwrap_or_else(|error| Finding {
+        details: error.lines().map(String::from).collect(),
+        ..finding_of(check, node, Verdict::Unknown, "gave no result")
+    });
+    let summary = format!("{}, in place of a wiped node that is down", found.summary);
+    let verdict = if found.verdict == Verdict::Valid { Verdict::Valid } else { Verdict::Unknown };
+    Finding { summary, verdict, anomaly: String::new(), ..found }
 }
 
 fn judge(step: &Step, violation: i32, end: &CommandEnd) -> StepResult {

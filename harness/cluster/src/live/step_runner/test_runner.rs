@@ -7,7 +7,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tribunal_history::{Finding, NodeId, NodeState, Verdict};
 
-use super::after_run::finding_of;
+use super::after_run::{finding_of, of_stand_in};
 use super::{FAILED_CHECK, StepResult, StepRunner, SteppedCluster, failure};
 use crate::DriverEvent;
 use crate::commands::{CommandEnd, TestCommand, TestPhase, TestResult};
@@ -108,6 +108,7 @@ impl SteppedCluster {
         }
         command.env.extend(env.into_iter().map(|(name, value)| (name.to_owned(), value)));
         command.output_bytes_max = Some(OUTPUT_BYTES_MAX);
+        command.is_tagged = true;
         let end = runner.run(command).await;
         (test.statuses.result_of(&end), end)
     }
@@ -138,6 +139,14 @@ impl SteppedCluster {
     }
 
     pub(super) async fn run_test_after(&self, test: &TestCommand) -> StepResult {
+        let Some(node) = test.home.and_then(|home| self.stand_in(home)) else {
+            return self.judge_after(test).await;
+        };
+        let result = self.judge_after(&TestCommand { home: Some(node), ..test.clone() }).await;
+        Ok(of_stand_in(("command", &test.name), node, result))
+    }
+
+    async fn judge_after(&self, test: &TestCommand) -> StepResult {
         let up = test.serving.iter().copied().find(|node| self.is_running(*node));
         let node = up.unwrap_or(test.serving[0]);
         let finding =

@@ -4,7 +4,21 @@ use tribunal_history::{FaultId, FaultKind, Nanos, NodeId};
 
 use super::{FaultEntry, FaultTracker};
 
+/// Overlap that is enough even for a long test command and a long fault.
+const LONG_OVERLAP: Nanos = Nanos::from_secs(2);
+
 impl FaultEntry {
+    /// Whether a run of a test command has met the fault. One that only touches it, and gets its
+    /// answer, may not have used the system in that time.
+    fn is_met_by(&self, invoked: Nanos, ended: Nanos, is_ok: bool) -> bool {
+        let Some(installed) = self.record.installed else { return false };
+        let until = self.record.healed.unwrap_or(Nanos::MAX);
+        let overlap = ended.min(until).since(invoked.max(installed));
+        let length = until.since(installed).min(self.record.planned.lasts.unwrap_or(Nanos::MAX));
+        let needed = LONG_OVERLAP.min(Nanos(length.min(ended.since(invoked)).0 / 2));
+        invoked < until && (!is_ok || overlap >= needed)
+    }
+
     /// Whether the affected nodes answered at least three of four operations with `ok`. The others
     /// may have been in progress at the heal.
     pub(super) const fn targets_kept_answering(&self) -> bool {
@@ -61,12 +75,15 @@ impl FaultTracker {
         }
     }
 
-    /// Counts a test command that has ended for the faults that began while it ran.
-    pub(in crate::run) fn count_overlap(&mut self, invoked: Nanos, is_ok: bool) {
+    /// Counts a test command that has ended for the faults that it has overlapped.
+    pub(in crate::run) fn count_overlap(&mut self, invoked: Nanos, now: Nanos, is_ok: bool) {
         let mut is_counted = self.entries.iter().any(|entry| entry.counts_at(invoked));
-        for entry in self.entries.iter_mut().filter(|it| it.record.installed > Some(invoked)) {
-            entry.ok += u64::from(is_ok);
-            self.invoked += u64::from(!std::mem::replace(&mut is_counted, true));
+        for entry in self.entries.iter_mut().filter(|it| it.is_met_by(invoked, now, is_ok)) {
+            entry.commands += 1;
+            if entry.record.installed > Some(invoked) {
+                entry.ok += u64::from(is_ok);
+                self.invoked += u64::from(!std::mem::replace(&mut is_counted, true));
+            }
         }
     }
 

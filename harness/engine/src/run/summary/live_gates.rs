@@ -71,7 +71,9 @@ impl Run {
                 let met = installed.clone().filter(|it| it.record.is_effective());
                 let invoked: u64 = met.clone().map(|it| it.invoked).sum();
                 let interrupted: u64 = met.clone().map(|it| it.interrupted).sum();
-                self.judge_operations(live, invoked + interrupted, operations);
+                let commands =
+                    self.faults.has_test_commands.then(|| met.clone().map(|it| it.commands).sum());
+                self.judge_operations(live, commands.unwrap_or(invoked + interrupted), operations);
                 // Clients that follow the leader have nobody else, and no node notices their cut.
                 let cuts_leader = |it: &FaultEntry| {
                     let mut links = it.record.resolved.iter().flat_map(|fault| &fault.links);
@@ -99,7 +101,11 @@ impl Run {
     fn judge_operations(&self, live: &Live, met: u64, gate: &mut Gate) {
         let needs_one = live.fitting.nemeses.is_empty() || self.faults.has_test_commands;
         let least = if needs_one { 1 } else { OPERATIONS_MIN };
-        if met < least {
+        if met == 0 && self.faults.has_test_commands {
+            gate.passed = Some(false);
+            gate.figure.push_str("; no command ran long enough under a fault");
+            gate.remedy = Remedy::Specific("let the commands run longer, or faults earlier".into());
+        } else if met < least {
             gate.passed = Some(false);
             gate.remedy = Remedy::Specific("raise --rate and --concurrency".into());
         } else if gate.passed == Some(false) && self.has_no_failover(live) {

@@ -266,8 +266,10 @@ fn beginning_of(mut stream: impl Read) -> String {
 
 /// Harness error of a world that ended before its run.
 fn breakdown(ending: &Result<Ending, ClusterError>, errors: &str) -> String {
+    let separator = if errors.is_empty() { "" } else { ": " };
     let cause = match ending {
-        Err(ClusterError::Environment { what, .. }) => what.clone(),
+        // It says by itself what has failed.
+        Err(ClusterError::Environment { what, .. }) => return format!("{what}{separator}{errors}"),
         Err(error) => error.to_string(),
         Ok(Ending { failure: Some(failure), .. }) => failure.clone(),
         Ok(Ending { status: Some(status), .. }) => {
@@ -275,7 +277,6 @@ fn breakdown(ending: &Result<Ending, ClusterError>, errors: &str) -> String {
         }
         Ok(_) => "its controller gave no result".into(),
     };
-    let separator = if errors.is_empty() { "" } else { ": " };
     format!("the virtual world failed: {cause}{separator}{errors}")
 }
 
@@ -287,4 +288,16 @@ fn facts(ending: &Ending) -> [(String, String); 4] {
         ("trace", Digest(ending.digest).to_string()),
     ]
     .map(|(name, value)| (name.to_owned(), value))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_breakdown_says_once_that_the_world_failed() {
+        let what = "the virtual world failed: its supervisor does not answer";
+        let error = ClusterError::Environment { what: what.into(), remedy: String::new() };
+        assert_eq!(breakdown(&Err(error), "killed"), format!("{what}: killed"));
+    }
 }

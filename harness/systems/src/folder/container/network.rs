@@ -15,6 +15,7 @@ impl Reader<'_> {
         table: &ContainerTable,
         settings: &mut ContainerSettings,
     ) -> Result<(), FolderError> {
+        settings.client_hosts = table.client_hosts;
         settings.address = table.address.as_ref().map(|it| *it.get_ref());
         for (name, address) in &table.extra_hosts {
             if !is_host_name(name) {
