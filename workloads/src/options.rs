@@ -102,7 +102,8 @@ impl GeneratorOptions {
     /// Number of keys in use at a time: as given, else two for every three threads, from 2 to 32.
     /// With more keys, clients would rarely use the same key at once; with fewer, each fault would
     /// leave more unanswered operations on a key than a checker can handle.
-    pub(crate) fn active_keys(&self) -> u32 {
+    #[doc(hidden)]
+    pub fn active_keys(&self) -> u32 {
         match self.keys {
             Some(keys) => keys.clamp(1, Self::KEYS_MAX),
             None => (self.concurrency / 3).clamp(1, 16) * 2,

@@ -69,9 +69,41 @@ fn a_run_drops_operations_from_memory_and_still_counts_them() {
 }
 
 #[test]
+fn a_run_on_lists_drops_transactions_and_still_counts_them() {
+    let tribunal = Tribunal::new();
+    let flags = "--window 400 --workload list-append --option keys=2";
+    call(&tribunal, &format!("{MEMORY} {flags}")).exits(0);
+    assert!(has_dropped(&tribunal));
+    let events = lines(latest(&tribunal, "history.jsonl"));
+    let ok = events.iter().filter(|event| event["type"] == "ok").count();
+    assert_eq!(lines(tribunal.store().join("runs.jsonl"))[0]["ok"], ok);
+    call(&tribunal, "check latest --window 400 --format json").exits(0).prints("before them");
+    call(&tribunal, "report latest").exits(0);
+}
+
+#[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn long_test_a_late_violation_on_lists_ends_the_load() {
+    let tribunal = Tribunal::new();
+    let kill = |id: u32| {
+        let kind = r#""family":"kill","kind":"kill","targets":"all","lasts":"200ms""#;
+        format!(r#"{{"id":{id},{kind},"at":"{}s"}}"#, 3 + 3 * id)
+    };
+    let faults = (1..10).map(kill).collect::<Vec<_>>().join(",");
+    let schedule =
+        tribunal.file("kill.json", &format!(r#"{{"tribunal_schedule":1,"faults":[{faults}]}}"#));
+    let system = "--system single --cluster process --bug apply.replay_twice --concurrency 5";
+    let load = "--workload list-append --rate 200 --time-limit 10m --seed 1";
+    let flags = format!("--window 400 --stop-on-violation --schedule {}", schedule.display());
+    call(&tribunal, &format!("run {system} {load} {flags}")).exits(1).prints("duplicate-elements");
+    assert!(has_dropped(&tribunal));
+    call(&tribunal, "check latest --window 400").exits(1).prints("duplicate-elements");
+}
+
+#[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn long_test_other_workloads_and_a_window_of_zero_keep_all_operations() {
-    for flags in ["--window 0", "--window 200 --workload list-append"] {
+    for flags in ["--window 0", "--window 200 --workload rw-register"] {
         let tribunal = Tribunal::new();
         call(&tribunal, &format!("{MEMORY} {flags}")).exits(0);
         assert!(!has_dropped(&tribunal), "{flags}");
@@ -114,7 +146,7 @@ fn slow_test_a_late_violation_is_found_and_names_the_lines_of_the_file() {
 fn a_run_that_cannot_fit_into_memory_says_so_at_its_start() {
     let tribunal = Tribunal::new();
     let words =
-        "run --system memory --nemesis none --workload list-append --rate 50000 --time-limit 100h";
+        "run --system memory --nemesis none --workload rw-register --rate 50000 --time-limit 100h";
     let log = tribunal.file("stderr", "");
     let mut command = tribunal.command(&words.split(' ').collect::<Vec<_>>());
     let mut run = command.stderr(std::fs::File::create(&log).unwrap()).spawn().unwrap();

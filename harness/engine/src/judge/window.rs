@@ -1,5 +1,11 @@
 //! Judges the record of a long run in parts, and names the operations that no longer matter.
 
+mod lists;
+mod steps;
+
+pub(crate) use lists::FinalReads;
+pub(crate) use steps::{remove_keys, steps};
+
 use std::collections::BTreeSet;
 
 use tribunal_checkers::{Budget, superseded};
@@ -8,13 +14,19 @@ use tribunal_history::{
     with_thousands,
 };
 
-use super::lasting::{LINEARIZABLE, NOTHING_INVENTED, is_of_nodes, measures_time};
+use super::lasting::{
+    LINEARIZABLE, NOTHING_INVENTED, is_of_nodes, keeps_its_name, measures_time, outlasts_cut,
+};
 use super::obligations::Obligations;
+use lists::Lists;
 
+const ISOLATION: &str = "isolation";
+/// Number of operations on registers that take as much memory as a transaction with its check.
+const TRANSACTION_WEIGHT: u64 = 4;
 /// Fraction of a window that always stays, so that a page shows what led to a violation.
 const RECENT_SHARE: usize = 16;
 
-/// Limit on the operations of a run on registers that stay in memory.
+/// Limit on the operations of a run on registers or lists that stay in memory.
 ///
 /// The ordinary checkers judge the record so far. If it is linearizable, the operations that
 /// [`superseded`] names go. The rest is then linearizable exactly if the whole run is.
@@ -23,6 +35,8 @@ pub struct Window {
     /// Number of events from which operations are dropped.
     events: usize,
     dropped: Dropped,
+    /// `None` for registers.
+    lists: Option<Lists>,
 }
 
 /// Result of judging a part.
@@ -44,12 +58,54 @@ impl Window {
     /// checker needs all operations, or the number is 0. The obligations must be those of all
     /// faults that the run may have.
     pub fn new(obligations: Obligations, operations: u64, load: Nanos) -> Option<Window> {
-        let needs_no_more =
-            |name| [LINEARIZABLE, NOTHING_INVENTED].contains(&name) || is_of_nodes(name);
+        Window::of_checker(LINEARIZABLE, obligations, operations, load)
+    }
+
+    /// As [`Window::new`], for the workload `list-append` with this many appends to each key. Only
+    /// [`RunFolder::judged_record`](crate::store::RunFolder::judged_record) can prove a run valid
+    /// that has dropped transactions.
+    #[doc(hidden)]
+    pub fn of_lists(
+        obligations: Obligations,
+        operations: u64,
+        load: Nanos,
+        writes_per_key: u32,
+    ) -> Option<Window> {
+        let transactions = operations.div_ceil(TRANSACTION_WEIGHT);
+        let window = Window::of_checker(ISOLATION, obligations, transactions, load)?;
+        Some(Window { lists: Some(Lists::new(writes_per_key)), ..window })
+    }
+
+    fn of_checker(
+        checker: &str,
+        obligations: Obligations,
+        operations: u64,
+        load: Nanos,
+    ) -> Option<Window> {
+        let needs_no_more = |name| [checker, NOTHING_INVENTED].contains(&name) || is_of_nodes(name);
         let fits = obligations.names().all(needs_no_more)
-            && obligations.names().any(|name| name == LINEARIZABLE);
+            && obligations.names().any(|name| name == checker);
         let events = usize::try_from(operations.saturating_mul(2)).unwrap_or(usize::MAX);
-        (fits && events > 0).then(|| Window { obligations, events, dropped: Dropped::new(load) })
+        let dropped = Dropped::new(load);
+        (fits && events > 0).then_some(Window { obligations, events, dropped, lists: None })
+    }
+
+    /// State of the keys; `None` for registers.
+    pub(crate) const fn lists(&mut self) -> Option<&mut Lists> {
+        self.lists.as_mut()
+    }
+
+    /// Removes the steps on lists that lack transactions, whose elements would look invented.
+    pub(crate) fn remove_closed_keys(&self, record: &mut Record) {
+        if let Some(lists) = &self.lists {
+            remove_keys(record, &|key| lists.is_closed(key));
+        }
+    }
+
+    /// Whether the transactions of a finished record have a violation that the claim forbids.
+    pub(crate) fn is_refuted(&self, record: &Record, budget: &Budget<'_>) -> bool {
+        let found = self.obligations.check_part(record, budget).findings;
+        found.iter().any(|it| it.checker == ISOLATION && it.verdict == Verdict::Invalid)
     }
 
     /// Number of events after which the first part is due.
@@ -70,32 +126,48 @@ impl Window {
         until: Nanos,
         budget: &Budget<'_>,
     ) -> JudgedPart {
-        let (history, sorted) = (&record.history, self.obligations.check_part(record, budget));
-        // Without the write of a value, a stale read looks like an invention, which a claim may
-        // forbid although it allows stale reads.
-        let is_certain = |checker: &str| {
-            is_of_nodes(checker)
-                || checker == LINEARIZABLE && !self.obligations.monitors().is_empty()
-                || Window::keys_in_doubt(history).is_empty()
-        };
+        let (history, recent) = (&record.history, self.events / RECENT_SHARE);
+        let old = history.events().partition_point(|event| event.time < until);
+        let old = old.min(history.len().saturating_sub(recent)) as u32;
+        let (part, cut) = self.lists.as_mut().map(|lists| lists.prepare(record, old)).unzip();
+        let sorted = self.obligations.check_part(part.as_ref().unwrap_or(record), budget);
         let is_alarm = |it: &&Finding| {
-            it.verdict == Verdict::Invalid && !measures_time(&it.checker) && is_certain(&it.checker)
+            it.verdict == Verdict::Invalid
+                && !measures_time(&it.checker)
+                && self.is_certain(it, history)
         };
         let violation = sorted.findings.iter().find(is_alarm).and_then(|finding| {
             Some((self.obligations.names().find(|it| *it == finding.checker)?, finding.clone()))
         });
-        if sorted.all().any(|it| it.checker == LINEARIZABLE && it.verdict != Verdict::Valid) {
+        let decides = |it: &Finding| [LINEARIZABLE, ISOLATION].contains(&it.checker.as_str());
+        if sorted.all().any(|it| decides(it) && it.verdict != Verdict::Valid) {
             return JudgedPart { is_dropped: Vec::new(), violation, events: history.len() };
         }
-        let recent = self.events / RECENT_SHARE;
-        let old = history.events().partition_point(|event| event.time < until);
-        let old = old.min(history.len().saturating_sub(recent));
-        let is_dropped = superseded(history, ValueId::NIL, old as u32);
+        let is_dropped = match self.lists.as_mut().zip(cut) {
+            Some((lists, cut)) => lists.close(history, &cut),
+            None => superseded(history, ValueId::NIL, old),
+        };
         let before = self.dropped.operations();
         self.dropped.add(record, &is_dropped);
         let kept = history.len() - 2 * (self.dropped.operations() - before) as usize;
         // Parts grow with what remains, so that all checks together take linear time.
         JudgedPart { is_dropped, violation, events: (kept / 2).max(2 * recent) }
+    }
+
+    /// Whether a forbidden violation of a part is also one of the whole run.
+    fn is_certain(&self, violation: &Finding, history: &History) -> bool {
+        let checker = violation.checker.as_str();
+        if checker == ISOLATION {
+            let mut levels = self.obligations.claim.rungs.iter();
+            let allows_none = levels.all(|it| it.allows.is_empty() && it.by_design.is_empty());
+            return allows_none && outlasts_cut(violation)
+                || keeps_its_name(checker, &violation.anomaly);
+        }
+        // Without the write of a value, a stale read looks like an invention, which a claim may
+        // forbid although it allows stale reads.
+        is_of_nodes(checker)
+            || checker == LINEARIZABLE && !self.obligations.monitors().is_empty()
+            || Window::keys_in_doubt(history).is_empty()
     }
 
     /// Keys on which an operation saw a value that no write in this history has. Only a dropped

@@ -8,6 +8,7 @@ use tribunal_history::{
     Dropped, FaultId, FaultRecord, History, HistoryError, NodeId, Record, ValueId, jsonl,
 };
 
+use crate::judge::Window;
 use crate::store::{LineFile, RunFolder, StoreError};
 
 /// Size at which the buffered history is written to its file.
@@ -112,6 +113,11 @@ impl Recorder {
         }
         self.record.history = self.record.history.without(is_dropped).0;
         self.record.history.set_dropped(dropped.clone());
+    }
+
+    /// Leaves only what a checker can judge without the dropped operations. No entry may follow.
+    pub(super) fn remove_closed_keys(&mut self, window: &Window) {
+        window.remove_closed_keys(&mut self.record);
     }
 
     /// Adds an entry. A completion also gets the client's remark.

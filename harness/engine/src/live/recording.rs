@@ -85,8 +85,9 @@ type SharedState = Arc<Mutex<State>>;
 struct MeasuredRecord {
     recorder: Recorder,
     history_bytes_max: Option<u64>,
-    /// Memory that a check of transactions may still need.
-    check_bytes_left: Option<u64>,
+    check_bytes_max: Option<u64>,
+    /// Memory that a check of the measured transactions needs.
+    check_bytes: u64,
     /// Length of the history at the last measurement.
     measured: usize,
     state: State,
@@ -98,10 +99,16 @@ impl Recording {
         monitors: OnlineMonitors,
         limits: MemoryLimits,
     ) -> Recording {
-        let MemoryLimits { window, history_bytes_max, check_bytes_max: check_bytes_left } = limits;
+        let MemoryLimits { window, history_bytes_max, check_bytes_max } = limits;
         let state = State::default();
-        let record =
-            MeasuredRecord { recorder, history_bytes_max, check_bytes_left, measured: 0, state };
+        let record = MeasuredRecord {
+            recorder,
+            history_bytes_max,
+            check_bytes_max,
+            check_bytes: 0,
+            measured: 0,
+            state,
+        };
         Recording {
             monitors,
             place: Place::Driver(Box::new(record)),
@@ -233,10 +240,10 @@ impl MeasuredRecord {
             return;
         }
         let new = &history.events()[std::mem::replace(&mut self.measured, history.len())..];
-        if let Some(left) = &mut self.check_bytes_left {
-            *left = left.saturating_sub(Isolation::least_bytes(new, history.values()));
+        if self.check_bytes_max.is_some() {
+            self.check_bytes += Isolation::least_bytes(new, history.values());
         }
-        let is_full = self.check_bytes_left == Some(0)
+        let is_full = self.check_bytes_max.is_some_and(|max| self.check_bytes >= max)
             || self.history_bytes_max.is_some_and(|max| history.bytes() as u64 > max);
         self.state.full_at = self.state.full_at.or(is_full.then_some(history.len() as u64 / 2));
     }
@@ -261,7 +268,7 @@ impl MeasuredRecord {
         }
         if judged.is_dropped.contains(&true) {
             self.recorder.drop_operations(&judged.is_dropped, window.dropped());
-            self.measured = self.recorder.history().len();
+            (self.measured, self.check_bytes) = (0, 0);
         }
         self.recorder.history().len() + judged.events
     }
@@ -293,6 +300,7 @@ fn record_in_parts(
         }
         *state.lock().unwrap_or_else(PoisonError::into_inner) = record.state.clone();
     }
+    record.recorder.remove_closed_keys(&window);
     record
 }
 

@@ -1,8 +1,10 @@
 //! Reads the record of a long run in parts, and keeps only the operations that are needed.
 
+mod lists;
+
 use std::io;
 
-use tribunal_checkers::Budget;
+use tribunal_checkers::{Budget, Isolation};
 use tribunal_history::reading::{AfterPart, Part, PartJudge};
 use tribunal_history::{Dropped, Event, EventKind, GateKind, History, Nanos, Phase, Record, Trial};
 
@@ -51,9 +53,13 @@ impl RunFolder {
     /// # Errors
     /// As [`RunFolder::record`].
     #[doc(hidden)]
-    pub fn judged_record(&self, trial: &Trial, window: Window, budget: &Budget<'_>) -> Read {
-        let (record, until) = (self.record_of_faults()?, end_of_load(trial));
-        let mut judging = Judging { window, record, until, budget };
+    pub fn judged_record(&self, trial: &Trial, mut window: Window, budget: &Budget<'_>) -> Read {
+        let until = end_of_load(trial);
+        if window.lists().is_some() {
+            return self.judged_lists(window, (trial.plan.time_limit, until), budget);
+        }
+        let record = self.record_of_faults()?;
+        let mut judging = Judging { window, record, until, budget, is_full: false };
         let (mut record, warnings) = self.record_in_parts(Some(&mut judging))?;
         record.history.set_dropped(judging.window.dropped().clone());
         self.restore_doubted_keys(&mut record, trial.plan.time_limit, budget.bytes)?;
@@ -91,15 +97,18 @@ impl RunFolder {
         let mut choosing = Choosing { keeps, record, dropped, bytes_max, is_full: false };
         let (mut record, warnings) = self.record_in_parts(Some(&mut choosing))?;
         if choosing.is_full {
-            let reason =
-                format!("the keys with a violation need more than {} MiB", bytes_max >> 20);
-            let error = io::Error::new(io::ErrorKind::OutOfMemory, reason);
-            return Err(StoreError::read(&self.path.join(self.history_name()), error));
+            return Err(self.lack_of_memory(bytes_max));
         }
         let is_dropped = choosing.marks(std::mem::take(&mut record.history));
         record.history = choosing.record.history.without(&is_dropped).0;
         record.history.set_dropped(choosing.dropped);
         Ok((record, warnings))
+    }
+
+    fn lack_of_memory(&self, bytes_max: u64) -> StoreError {
+        let reason = format!("the operations in doubt need more than {} MiB", bytes_max >> 20);
+        let error = io::Error::new(io::ErrorKind::OutOfMemory, reason);
+        StoreError::read(&self.path.join(self.history_name()), error)
     }
 
     fn record_of_faults(&self) -> Result<Record, StoreError> {
@@ -167,6 +176,8 @@ struct Judging<'a> {
     record: Record,
     until: Nanos,
     budget: &'a Budget<'a>,
+    /// Whether the reading ended because the transactions are too many for a check.
+    is_full: bool,
 }
 
 impl PartJudge for Judging<'_> {
@@ -175,6 +186,18 @@ impl PartJudge for Judging<'_> {
     }
 
     fn judge(&mut self, part: Part<'_>) -> AfterPart {
+        let (events, values) = (part.history().events(), part.history().values());
+        if self.window.lists().is_some() {
+            // The final reads hold their keys, so nothing more can go.
+            if events.last().is_some_and(|last| last.time >= self.until) {
+                let (is_dropped, opened) = Default::default();
+                return AfterPart::Continue { is_dropped, opened, events: usize::MAX };
+            }
+            self.is_full = Isolation::least_bytes(events, values) > self.budget.bytes;
+            if self.is_full {
+                return AfterPart::Stop;
+            }
+        }
         self.record.history = part.history().clone();
         let judged = self.window.judge(&self.record, self.until, self.budget);
         AfterPart::Continue {

@@ -1,9 +1,12 @@
 //! Limits of the memory of a live run: which operations it may drop, and when its load must end.
 
 use tribunal_checkers::Budget;
-use tribunal_engine::{MemoryLimits, Window};
-use tribunal_history::{FaultFamily, FaultProfile, Function, Object, with_thousands};
+use tribunal_engine::{MemoryLimits, Obligations, RunFolder, StoreError, Window};
+use tribunal_history::{
+    FaultFamily, FaultProfile, Function, Object, Plan, Record, Trial, with_thousands,
+};
 use tribunal_systems::Foreign;
+use tribunal_workloads::{GeneratorOptions, KeyDistribution, Workload};
 
 use crate::environment;
 use crate::plan::PreparedTest;
@@ -15,6 +18,9 @@ const CHECK_SHARE: u64 = 4;
 /// Memory of a typical operation in the history, and of a typical transaction in its check.
 const OPERATION_BYTES: u64 = 150;
 const TRANSACTION_BYTES: u64 = 450;
+/// Largest number of lists in use at a time, each half as often as the one before, at which the
+/// rarest is finished within a usual window. Until then it keeps all later transactions.
+const EXPONENTIAL_KEYS_MAX: u32 = 12;
 
 /// Memory that the history of a run may use, in bytes.
 pub(super) fn history_bytes() -> Option<u64> {
@@ -55,14 +61,16 @@ pub(super) fn limits(prepared: &PreparedTest) -> MemoryLimits {
     limits
 }
 
-/// `None` unless the clients only read and write registers, with values that never repeat.
+/// `None` unless the clients only read and write registers, or append to lists, with values that
+/// never repeat.
 fn window_of(prepared: &PreparedTest) -> Option<Window> {
     use Function::{Cas, Get, Put, Read, Write};
     let workload = &prepared.workload;
-    let is_plain = matches!(workload.object, Object::Register | Object::Map)
+    let has_registers = matches!(workload.object, Object::Register | Object::Map)
         && workload.functions.iter().all(|it| matches!(it, Read | Write | Cas | Get | Put))
         && !workload.has_own_model()
-        && prepared.has_unique_values()
+        && prepared.has_unique_values();
+    let is_plain = (has_registers || workload.object == Object::MultiList)
         && prepared.test().own.is_empty()
         // Such a run is judged outside its world, from its files.
         && !prepared.cluster.is_virtual()
@@ -72,5 +80,45 @@ fn window_of(prepared: &PreparedTest) -> Option<Window> {
     // A stalled machine counts as a pause.
     faults.insert(FaultFamily::Pause);
     let obligations = is_plain.then(|| prepared.obligations(faults))?;
-    Window::new(obligations, prepared.window, prepared.plan.time_limit)
+    window(obligations, prepared.window, &prepared.plan, workload)
+}
+
+/// Window of this many operations for a run on registers or lists.
+pub(crate) fn window(
+    obligations: Obligations,
+    operations: u64,
+    plan: &Plan,
+    workload: &Workload,
+) -> Option<Window> {
+    if workload.object != Object::MultiList {
+        return Window::new(obligations, operations, plan.time_limit);
+    }
+    let options = GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options).ok()?;
+    let shape = options.transactions;
+    let keys_finish = plan.mix.is_none()
+        && (shape.distribution != KeyDistribution::Exponential
+            || options.active_keys() <= EXPONENTIAL_KEYS_MAX);
+    Window::of_lists(obligations, operations, plan.time_limit, shape.writes_per_key)
+        .filter(|_| keys_finish)
+}
+
+/// Reads from the run's file what the checkers need of the dropped operations.
+///
+/// # Errors
+/// If the file cannot be read, or these operations do not fit into memory.
+pub(super) fn restore(
+    record: &mut Record,
+    folder: &RunFolder,
+    trial: &Trial,
+    prepared: &PreparedTest,
+) -> Result<(), StoreError> {
+    if prepared.workload.object != Object::MultiList {
+        let bytes_max = history_bytes().unwrap_or(u64::MAX);
+        return folder.restore_doubted_keys(record, trial.plan.time_limit, bytes_max);
+    }
+    if let Some(window) = record.history.dropped().and_then(|_| window_of(prepared)) {
+        let budget = Budget { bytes: check_bytes(), ..Budget::DEFAULT };
+        record.history = folder.judged_record(trial, window, &budget)?.0.history;
+    }
+    Ok(())
 }

@@ -33,7 +33,7 @@ const BRIEF_STATES: u64 = 20_000;
 
 /// Completes the record of a live run from its folder, and checks it.
 pub(super) fn conclude(
-    trial: Trial,
+    mut trial: Trial,
     folder: &RunFolder,
     prepared: &PreparedTest,
     mut run_output: RunOutput,
@@ -47,9 +47,8 @@ pub(super) fn conclude(
         run_output.record.log_matches =
             folder.fatal_lines(trial.fatal_texts.as_deref(), &run_output.record.faults);
     }
-    let (load, bytes_max) = (trial.plan.time_limit, super::memory::history_bytes());
-    let record = &mut run_output.record;
-    if let Err(error) = folder.restore_doubted_keys(record, load, bytes_max.unwrap_or(u64::MAX)) {
+    trial.phases.clone_from(&run_output.summary.phases);
+    if let Err(error) = super::memory::restore(&mut run_output.record, folder, &trial, prepared) {
         let help = "; judge the run with `tribunal check` and a larger --memory";
         let help = if error.lacks_memory() { help } else { "" };
         run_output.harness_errors.push(format!("{error}{help}"));

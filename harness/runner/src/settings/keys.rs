@@ -194,8 +194,8 @@ pub(super) static KEYS: [Key; 46] = [
     of_result("window", Kind::Number, |it| Field::Count(&mut it.window))
         .value_name("OPERATIONS")
         .help(
-            "From this many operations on, judge a run on registers in parts, and drop from \
-             memory what no longer matters; 0 keeps all",
+            "From this many operations on, judge a run on registers or lists in parts, and drop \
+             from memory what no longer matters; 0 keeps all",
         )
         .default("1000000"),
     of_result("compress", Kind::Switch, |it| Field::Switch(&mut it.compress))
