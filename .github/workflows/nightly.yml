@@ -274,6 +274,17 @@ jobs:
           TRIBUNAL_FULL_TESTS: "1"
         run: .ci/run
 
+  oracles:
+    name: verdicts after dropping operations
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: scripts/measure/oracles --only cut::many
+      - run: scripts/measure/oracles --only superseded
+
   example:
     runs-on: ubuntu-latest
     timeout-minutes: 30

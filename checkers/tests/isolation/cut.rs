@@ -3,6 +3,7 @@
 use tribunal_checkers::{Cut, IsolationLevel};
 use tribunal_history::{Amendment, History, Record, Seed, ValueId, Verdict};
 
+use crate::oracle_report::report_counts;
 use crate::samples::sample;
 use crate::store::{Mode, Shape, record, run};
 use crate::{checker, finding};
@@ -63,6 +64,7 @@ fn compare_short_histories(count: u64) {
         );
     }
     assert!(counts[0] > count / 10 && counts[1] > count / 200, "{counts:?}");
+    report_counts("list-append after a cut", counts[0] + counts[1], counts[0], counts[1]);
 }
 
 #[test]
