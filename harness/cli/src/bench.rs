@@ -6,9 +6,11 @@ mod files;
 mod peer;
 mod peer_command;
 mod row;
+mod subject;
 mod suite;
 mod table;
 mod timed;
+mod transactions;
 
 pub(crate) use args::{BenchArgs, BenchCommand};
 
@@ -20,21 +22,38 @@ use tribunal_reports::growth_svg;
 use tribunal_runner::unstable::parse_time;
 
 use crate::args::{Cli, Format};
-use crate::exit::{Exit, Failure};
+use crate::exit::{Exit, Failure, usage};
 use crate::output;
-use args::BenchCheckArgs;
+use args::{BenchCheckArgs, Suite};
 use row::Measured;
+use subject::Subject;
 
 /// Runs `tribunal bench`.
 pub(crate) fn command(cli: &Cli, args: &BenchArgs) -> Result<Exit, Failure> {
     match &args.what {
-        BenchCommand::Check(args) => match (&args.peer, &args.write) {
-            (Some(peer), _) => peer::compare(cli, args, peer),
-            (None, Some(folder)) => files::write_suite(cli, &suite::rows(args)?, folder),
-            (None, None) => check(cli, args),
-        },
+        BenchCommand::Check(args) => {
+            refuse_idle_flags(args)?;
+            match &args.write {
+                Some(folder) => files::write_suite(cli, &Subject::all(cli, args)?, folder),
+                None if args.times_processes() => peer::compare(cli, args),
+                None => check(cli, args),
+            }
+        }
+        BenchCommand::Source(args) => transactions::write(cli, &args.source, &args.write),
         BenchCommand::Row(args) => row::run_row(&args.row, args.write.as_deref()),
     }
+}
+
+/// Refuses flags that would have no effect with this suite.
+fn refuse_idle_flags(args: &BenchCheckArgs) -> Result<(), Failure> {
+    if args.run.is_some() && args.suite != Suite::Transactions {
+        return Err(usage("--run adds a history of transactions", "give --suite transactions"));
+    }
+    if args.repeat.or(args.memory_limit).is_some() && !args.times_processes() {
+        let message = "--repeat and --memory-limit apply only to timed processes";
+        return Err(usage(message, "give --peer or --suite transactions"));
+    }
+    Ok(())
 }
 
 fn time_limit(args: &BenchCheckArgs) -> Result<Duration, Failure> {

@@ -21,6 +21,9 @@ pub(crate) enum BenchCommand {
     /// Check one history and print the cost.
     #[command(hide = true)]
     Row(RowArgs),
+    /// Write one history of transactions.
+    #[command(hide = true)]
+    Source(SourceArgs),
 }
 
 /// Flags of `bench check`.
@@ -33,14 +36,19 @@ pub(crate) enum BenchCommand {
   tribunal bench check --operations 1000000 --clients 100 --keys 1,10 --crashed 0,1 --stale
   tribunal bench check --suite everyday --peer 'other-checker {}'
   tribunal bench check --peer 'other-checker --file={}' --model register --repeat 200 logs/*.log
+  tribunal bench check --suite transactions --run latest --peer 'other-checker {level} {}'
   tribunal bench check --suite everyday --write histories")]
 pub(crate) struct BenchCheckArgs {
     /// Histories to check with --peer [default: those of the suite]
     #[arg(value_name = "FILE", requires = "peer", conflicts_with_all = GENERATING)]
     pub files: Vec<PathBuf>,
-    /// Set of histories: quick, everyday, million, hard or growth; the flags below change it
+    /// Set of histories: quick, everyday, million, hard, growth or transactions; the flags below
+    /// change it
     #[arg(long, value_enum, hide_possible_values = true, default_value_t)]
     pub suite: Suite,
+    /// Add this stored run of rw-register to the suite transactions
+    #[arg(long, value_name = "RUN")]
+    pub run: Option<String>,
     /// Operations in each history, comma-separated
     #[arg(long, value_name = "LIST", value_delimiter = ',')]
     pub operations: Vec<u32>,
@@ -77,22 +85,29 @@ pub(crate) struct BenchCheckArgs {
     /// Plot time against the number of operations into an SVG file
     #[arg(long, value_name = "FILE")]
     pub plot: Option<PathBuf>,
-    /// Time `tribunal check` and this command on the same files; {} stands for the file, and exit
-    /// code 0 means valid, 1 invalid
+    /// Time `tribunal check` and this command on the same files; {} stands for the file, {level}
+    /// for the level of transactions, and exit code 0 means valid, 1 invalid
     #[arg(long, value_name = "COMMAND", conflicts_with_all = IN_PROCESS)]
     pub peer: Option<String>,
     /// Model that `tribunal check` uses for the files [default: inferred from the operations]
     #[arg(long, value_name = "NAME", requires = "files")]
     pub model: Option<String>,
-    /// Timed runs of each checker on each file, with --peer [default: 5]
-    #[arg(long, value_name = "N", requires = "peer")]
+    /// Timed runs of each checker on each file, with --peer or transactions [default: 5]
+    #[arg(long, value_name = "N", conflicts_with = "write")]
     pub repeat: Option<u32>,
-    /// Largest memory of a checker's processes in MiB, with --peer [default: 4096]
-    #[arg(long, value_name = "MIB", requires = "peer")]
+    /// Largest memory of a checker's processes in MiB, with --peer or transactions [default: 4096]
+    #[arg(long, value_name = "MIB", conflicts_with = "write")]
     pub memory_limit: Option<u32>,
-    /// Only write the histories into this folder, as JSON lines
+    /// Only write the histories into this folder, as JSON lines; transactions in Plume's format
     #[arg(long, value_name = "DIR", conflicts_with = "peer", conflicts_with_all = IN_PROCESS)]
     pub write: Option<PathBuf>,
+}
+
+impl BenchCheckArgs {
+    /// Whether whole processes are timed on files, and not the checker alone.
+    pub(super) fn times_processes(&self) -> bool {
+        self.peer.is_some() || self.suite == Suite::Transactions
+    }
 }
 
 /// Flags that describe generated histories.
@@ -112,6 +127,16 @@ pub(crate) struct RowArgs {
     pub write: Option<PathBuf>,
 }
 
+/// Flags of the hidden `bench source`.
+#[derive(Debug, Args)]
+pub(crate) struct SourceArgs {
+    /// Origin of the history, as JSON.
+    pub source: String,
+    /// File for the history.
+    #[arg(long, value_name = "FILE")]
+    pub write: PathBuf,
+}
+
 /// Sets of histories.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Suite {
@@ -126,6 +151,8 @@ pub(crate) enum Suite {
     Hard,
     /// Histories of one kind, from 10,000 to 10,000,000 operations.
     Growth,
+    /// Transactions of five shapes, at three weak levels.
+    Transactions,
 }
 
 /// Functions of the operations.

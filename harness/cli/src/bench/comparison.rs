@@ -101,8 +101,12 @@ struct Ratios {
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Comparison {
     pub file: String,
+    /// Isolation level, for transactions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub level: Option<&'static str>,
     pub tribunal: Side,
-    peer: Side,
+    /// `None` without `--peer`.
+    peer: Option<Side>,
     /// `None` unless both checkers gave a verdict.
     ratios: Option<Ratios>,
     /// True if one run said *valid* and another *invalid*.
@@ -110,22 +114,31 @@ pub(super) struct Comparison {
 }
 
 impl Comparison {
-    pub(super) fn new(file: String, tribunal: Side, peer: Side) -> Comparison {
-        let ratio = |of: fn(&Side) -> u64| of(&peer) as f64 / of(&tribunal).max(1) as f64;
-        let ratios = tribunal.verdict.and(peer.verdict).map(|_| Ratios {
-            wall: ratio(|side| side.wall_nanoseconds),
-            cpu: ratio(|side| side.cpu_nanoseconds),
-            memory: ratio(|side| side.peak_bytes),
+    pub(super) fn new(
+        file: String,
+        level: Option<&'static str>,
+        tribunal: Side,
+        peer: Option<Side>,
+    ) -> Comparison {
+        let answered = peer.as_ref().filter(|peer| tribunal.verdict.and(peer.verdict).is_some());
+        let ratios = answered.map(|peer| {
+            let ratio = |of: fn(&Side) -> u64| of(peer) as f64 / of(&tribunal).max(1) as f64;
+            Ratios {
+                wall: ratio(|side| side.wall_nanoseconds),
+                cpu: ratio(|side| side.cpu_nanoseconds),
+                memory: ratio(|side| side.peak_bytes),
+            }
         });
-        let said = |it| tribunal.verdicts.contains(&it) || peer.verdicts.contains(&it);
+        let said = |it| peer.iter().chain([&tribunal]).any(|side| side.verdicts.contains(&it));
         let disagree = said(Verdict::Valid) && said(Verdict::Invalid);
-        Comparison { file, tribunal, peer, ratios, disagree }
+        Comparison { file, level, tribunal, peer, ratios, disagree }
     }
 
     /// *Invalid* if the verdicts disagree, *unknown* if one is missing.
     pub(super) const fn exit(&self) -> Exit {
         match (self.disagree, self.ratios) {
             (true, _) => Exit::Invalid,
+            (false, None) if self.peer.is_none() && self.tribunal.verdict.is_some() => Exit::Valid,
             (false, None) => Exit::Unknown,
             (false, Some(_)) => Exit::Valid,
         }
@@ -137,14 +150,23 @@ impl Comparison {
             format!("{wall:>8.2} {cpu:>8.2} {memory:>8.2}")
         });
         let mark = if self.disagree { "verdicts disagree" } else { "" };
-        let (file, ours, theirs) = (&self.file, self.tribunal.cells(), self.peer.cells());
+        let (file, ours) = (label(&self.file, self.level), self.tribunal.cells());
+        let theirs = self.peer.as_ref().map(Side::cells).unwrap_or_default();
         format!("{file:<width$}  {ours}   {theirs}   {ratios:<26}  {mark}").trim_end().to_owned()
     }
 }
 
-/// Both lines of column titles.
-pub(super) fn header(width: usize) -> String {
+/// First cell of a line.
+pub(super) fn label(file: &str, level: Option<&str>) -> String {
+    level.map_or_else(|| file.to_owned(), |level| format!("{file} at {level}"))
+}
+
+/// Column titles.
+pub(super) fn header(width: usize, has_peer: bool) -> String {
     let side = format!("{:<13} {:>9} {:>9} {:>8}", "verdict", "wall", "CPU", "memory");
+    if !has_peer {
+        return format!("{:<width$}  {side}", "history");
+    }
     let ratios = format!("{:>8} {:>8} {:>8}", "wall", "CPU", "memory");
     let groups = format!("{:<42}   {:<42}   {:>26}", "tribunal", "peer", "peer / tribunal");
     format!("{:<width$}  {groups}\n{:<width$}  {side}   {side}   {ratios}", "", "history")
@@ -184,7 +206,7 @@ mod tests {
     fn ratios_are_of_medians_without_the_first_run() {
         let ours = side(&[(VALID, 900), (VALID, 70), (VALID, 2), (VALID, 4)]);
         let theirs = side(&[(VALID, 1), (VALID, 8), (VALID, 12)]);
-        let compared = Comparison::new("a".into(), ours, theirs);
+        let compared = Comparison::new("a".into(), None, ours, Some(theirs));
         let line = compared.line(1).split_whitespace().collect::<Vec<_>>().join(" ");
         assert_eq!(line, "a valid 4.00 ms 8.00 ms 4 MB valid 10.0 ms 20.0 ms 4 MB 2.50 2.50 1.00");
         assert_eq!(compared.exit(), Exit::Valid);
@@ -195,7 +217,7 @@ mod tests {
     fn one_contradicting_run_is_a_disagreement() {
         for last in [VALID, End::TimeLimit] {
             let theirs = side(&[(End::Code(1), 1), (VALID, 1), (last, 1)]);
-            let compared = Comparison::new("a".into(), side(&[(VALID, 1)]), theirs);
+            let compared = Comparison::new("a".into(), None, side(&[(VALID, 1)]), Some(theirs));
             assert!(compared.ratios.is_none());
             assert_eq!(compared.exit(), Exit::Invalid);
         }

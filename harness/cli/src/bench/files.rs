@@ -5,11 +5,12 @@ use std::io;
 use std::io::{BufWriter, Write};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use tribunal_history::{Event, EventKind, Function, History, jsonl};
 
-use super::row;
 use super::row::Row;
+use super::subject::Subject;
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
 use crate::output;
@@ -17,15 +18,15 @@ use crate::output;
 /// Number of names to try for a temporary folder.
 const ATTEMPTS_MAX: u32 = 100;
 
-/// Writes each row into `folder`, and prints the paths. Replaces files of the same names.
+/// Writes each history into `folder`, and prints the paths. Replaces files of the same names.
 ///
 /// # Errors
 /// If the folder or a file cannot be written.
-pub(super) fn write_suite(cli: &Cli, rows: &[Row], folder: &Path) -> Result<Exit, Failure> {
+pub(super) fn write_suite(cli: &Cli, all: &[Subject<'_>], folder: &Path) -> Result<Exit, Failure> {
     std::fs::create_dir_all(folder).map_err(|error| unwritable(folder, &error))?;
     let mut paths = Vec::new();
-    for row in rows {
-        let path = write(row, folder)?.display().to_string();
+    for subject in all {
+        let path = subject.file(folder)?.display().to_string();
         if cli.format == Format::Text {
             output::line(&path);
         }
@@ -48,15 +49,13 @@ pub(super) fn name(row: &Row) -> String {
     name + if row.stale { "-stale.jsonl" } else { ".jsonl" }
 }
 
-/// Writes a row into `folder` and returns the file. A separate process generates the history,
+/// Lets a command write the file, and returns it. A separate process generates the history,
 /// because the memory of this process counts for the checkers that it forks.
 ///
 /// # Errors
 /// If the process cannot be started or fails.
-pub(super) fn write(row: &Row, folder: &Path) -> Result<PathBuf, Failure> {
-    let path = folder.join(name(row));
+pub(super) fn write(mut command: Command, path: PathBuf) -> Result<PathBuf, Failure> {
     let failed = |error: io::Error| unwritable(&path, &error);
-    let mut command = row::command(row)?;
     let status = command.arg("--write").arg(std::path::absolute(&path).map_err(failed)?).status();
     match status.map_err(failed)? {
         status if status.success() => Ok(path),
@@ -102,7 +101,7 @@ fn with_failed_cas(history: &History) -> History {
     copy
 }
 
-fn unwritable(path: &Path, error: &io::Error) -> Failure {
+pub(super) fn unwritable(path: &Path, error: &io::Error) -> Failure {
     let message = format!("cannot write {}: {error}", path.display());
     Failure::new(Exit::Environment, message, "choose another folder with --write or TMPDIR")
 }

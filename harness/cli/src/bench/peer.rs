@@ -1,17 +1,18 @@
-//! `bench check --peer`: times `tribunal check` and another checker on the same files.
+//! Times `tribunal check` as a process, and with `--peer` another checker on the same files.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use tribunal_runner::unstable::InterruptCounter;
 
-use super::args::{BenchCheckArgs, FunctionSet};
+use super::args::{BenchCheckArgs, Suite};
 use super::comparison::{Comparison, Side, verdict_of};
 use super::files::TemporaryFolder;
 use super::peer_command::PeerCommand;
-use super::row::Row;
+use super::subject::Subject;
 use super::timed::{Limits, Timed};
-use super::{comparison, files, suite, timed};
+use super::transactions::Level;
+use super::{comparison, timed};
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
 use crate::output;
@@ -21,26 +22,11 @@ const REPEAT_DEFAULT: u32 = 5;
 const REPEAT_MAX: u32 = 10_000;
 const MEMORY_DEFAULT_MIB: u32 = 4_096;
 
-/// History for both checkers.
-enum Subject<'a> {
-    File(&'a Path),
-    Generated(Row),
-}
-
-impl Subject<'_> {
-    fn name(&self) -> String {
-        match self {
-            Subject::File(path) => path.display().to_string().replace(char::is_control, "?"),
-            Subject::Generated(row) => files::name(row),
-        }
-    }
-}
-
 /// The two checkers, and the rules of their runs.
 struct Contest<'a> {
     args: &'a BenchCheckArgs,
     program: PathBuf,
-    peer: PeerCommand,
+    peer: Option<PeerCommand>,
     repeat: u32,
     limits: Limits,
     interrupts: InterruptCounter,
@@ -50,27 +36,31 @@ struct Contest<'a> {
 ///
 /// # Errors
 /// If a flag is invalid, a file is missing, or a checker cannot be started.
-pub(super) fn compare(cli: &Cli, args: &BenchCheckArgs, peer: &str) -> Result<Exit, Failure> {
-    let contest = Contest::new(args, peer)?;
-    let subjects = subjects(args)?;
-    let width = subjects.iter().map(|it| it.name().chars().count()).fold(7, usize::max);
+pub(super) fn compare(cli: &Cli, args: &BenchCheckArgs) -> Result<Exit, Failure> {
+    let contest = Contest::new(args)?;
+    let subjects = Subject::all(cli, args)?;
+    let labels = subjects.iter().flat_map(|it| {
+        it.levels().into_iter().map(|level| comparison::label(&it.name(), level.map(|it| it.name)))
+    });
+    let width = labels.map(|label| label.chars().count()).fold(7, usize::max);
     let is_text = cli.format == Format::Text;
     if is_text {
-        output::line(comparison::header(width));
+        output::line(comparison::header(width, contest.peer.is_some()));
     }
     let (mut all, mut exit) = (Vec::new(), Exit::Valid);
     for subject in &subjects {
-        let compared = contest.on(subject);
+        let ended = contest.on(subject, &mut |compared| {
+            if is_text {
+                output::line(compared.line(width));
+            }
+            exit = exit.merge(judge(subject, &compared));
+            all.push(compared);
+        });
         if contest.interrupts.is_interrupted() {
             exit = exit.merge(Exit::Interrupted);
             break;
         }
-        let compared = compared?;
-        if is_text {
-            output::line(compared.line(width));
-        }
-        exit = exit.merge(judge(subject, &compared));
-        all.push(compared);
+        ended?;
     }
     if !is_text {
         output::json(&all);
@@ -82,10 +72,8 @@ pub(super) fn compare(cli: &Cli, args: &BenchCheckArgs, peer: &str) -> Result<Ex
 
 /// Exit for one history. Prints an error for a wrong verdict and for a disagreement.
 fn judge(subject: &Subject<'_>, compared: &Comparison) -> Exit {
-    let file = &compared.file;
-    if let Subject::Generated(row) = subject
-        && super::expected(row).zip(compared.tribunal.verdict).is_some_and(|(a, b)| a != b)
-    {
+    let file = comparison::label(&compared.file, compared.level);
+    if subject.expected().zip(compared.tribunal.verdict).is_some_and(|(a, b)| a != b) {
         let message = format!("tribunal returned a wrong verdict on {file}");
         output::failure(&Failure::new(Exit::Bug, message, "please report the command"));
         return Exit::Bug;
@@ -98,21 +86,14 @@ fn judge(subject: &Subject<'_>, compared: &Comparison) -> Exit {
     compared.exit()
 }
 
-fn subjects(args: &BenchCheckArgs) -> Result<Vec<Subject<'_>>, Failure> {
-    if args.files.is_empty() {
-        return Ok(suite::rows(args)?.into_iter().map(Subject::Generated).collect::<Vec<_>>());
-    }
-    if let Some(path) = args.files.iter().find(|path| !path.is_file()) {
-        let message = format!("{} is not a file", path.display());
-        return Err(Failure::new(Exit::History, message, "give files that both checkers read"));
-    }
-    Ok(args.files.iter().map(|path| Subject::File(path)).collect::<Vec<_>>())
-}
-
 impl<'a> Contest<'a> {
-    fn new(args: &'a BenchCheckArgs, peer: &str) -> Result<Contest<'a>, Failure> {
+    fn new(args: &'a BenchCheckArgs) -> Result<Contest<'a>, Failure> {
         let bad = |what: String| Failure::new(Exit::Usage, what, "see `tribunal help benchmarks`");
-        let peer = PeerCommand::parse(peer).map_err(|reason| bad(format!("--peer: {reason}")))?;
+        let peer = args.peer.as_deref().map(PeerCommand::parse).transpose();
+        let peer = peer.map_err(|reason| bad(format!("--peer: {reason}")))?;
+        if args.suite == Suite::Transactions && peer.as_ref().is_some_and(|it| !it.takes_level()) {
+            return Err(bad("--peer: the command has no {level}; write it for the level".into()));
+        }
         let repeat = args.repeat.unwrap_or(REPEAT_DEFAULT);
         if !(1..=REPEAT_MAX).contains(&repeat) {
             return Err(bad(format!("--repeat {repeat} is out of range; give 1 to 10,000")));
@@ -127,30 +108,39 @@ impl<'a> Contest<'a> {
         Ok(Contest { args, program, peer, repeat, limits, interrupts })
     }
 
-    /// Compares the checkers on a history. A generated file exists only during the call.
-    fn on(&self, subject: &Subject<'_>) -> Result<Comparison, Failure> {
-        let [ours, theirs] = match subject {
-            Subject::File(path) => self.runs(path, self.args.model.as_deref())?,
-            Subject::Generated(row) => {
-                let folder = TemporaryFolder::new()?;
-                let model = if row.functions == FunctionSet::KvAppend { "kv" } else { "register" };
-                self.runs(&files::write(row, &folder.0)?, Some(model))?
+    /// Compares the checkers on a history, at each of its levels. A generated file exists only
+    /// during the call.
+    fn on(&self, subject: &Subject<'_>, report: &mut dyn FnMut(Comparison)) -> Result<(), Failure> {
+        let folder = self.args.files.is_empty().then(TemporaryFolder::new).transpose()?;
+        let file = subject.file(folder.as_ref().map_or(Path::new(""), |folder| &folder.0))?;
+        for level in subject.levels() {
+            let [ours, theirs] = self.runs(&file, subject.model(), level)?;
+            if self.interrupts.is_interrupted() {
+                break;
             }
-        };
-        Ok(Comparison::new(subject.name(), Side::of(&ours), Side::of(&theirs)))
+            let (level, peer) =
+                (level.map(|it| it.name), self.peer.as_ref().map(|_| Side::of(&theirs)));
+            report(Comparison::new(subject.name(), level, Side::of(&ours), peer));
+        }
+        Ok(())
     }
 
     /// Runs of Tribunal and of the peer, in turns: one to warm the caches, then `repeat`. A checker
     /// that gives no verdict does not run again.
-    fn runs(&self, file: &Path, model: Option<&str>) -> Result<[Vec<Timed>; 2], Failure> {
+    fn runs(
+        &self,
+        file: &Path,
+        model: Option<&str>,
+        level: Option<Level>,
+    ) -> Result<[Vec<Timed>; 2], Failure> {
         let file = std::path::absolute(file).map_err(|error| {
             Failure::new(Exit::History, format!("cannot find {}: {error}", file.display()), "")
         })?;
         let mut runs: [Vec<Timed>; 2] = Default::default();
         for _ in 0..=self.repeat {
-            for (runs, command) in
-                runs.iter_mut().zip([self.check(&file, model), self.peer.on(&file)])
-            {
+            let peer = self.peer.as_ref().map(|peer| peer.on(&file, level.map(|it| it.name)));
+            let commands = [self.check(&file, model, level)].into_iter().chain(peer);
+            for (runs, command) in runs.iter_mut().zip(commands) {
                 if runs.last().is_none_or(|run| verdict_of(run.end).is_some()) {
                     runs.push(self.time(command)?);
                 }
@@ -162,10 +152,11 @@ impl<'a> Contest<'a> {
         Ok(runs)
     }
 
-    fn check(&self, file: &Path, model: Option<&str>) -> Command {
+    fn check(&self, file: &Path, model: Option<&str>, level: Option<Level>) -> Command {
         let mut command = Command::new(&self.program);
         command.arg("check").arg(file).arg(format!("--time-limit={}", self.args.time_limit));
         command.args(model.map(|model| format!("--model={model}")));
+        command.args(level.map(|level| format!("--consistency-model={}", level.model)));
         // Otherwise each run would add to the summary of a workflow.
         command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
         command

@@ -6,6 +6,8 @@ use std::process::Command;
 
 /// Place of the file in a command.
 const PLACE: &str = "{}";
+/// Place of the isolation level.
+const LEVEL: &str = "{level}";
 
 /// Words of a command. No shell runs it: a shell's start-up would count against the peer, and a
 /// shell would interpret the file's name.
@@ -38,10 +40,16 @@ impl PeerCommand {
         Ok(PeerCommand { program, arguments })
     }
 
+    /// Whether the command has a place for the isolation level.
+    pub(super) fn takes_level(&self) -> bool {
+        self.arguments.iter().any(|word| word.contains(LEVEL))
+    }
+
     /// Command that checks a file. The path must be absolute, so that it cannot look like a flag.
-    pub(super) fn on(&self, file: &Path) -> Command {
+    pub(super) fn on(&self, file: &Path, level: Option<&str>) -> Command {
         let mut command = Command::new(&self.program);
         for word in &self.arguments {
+            let word = &word.replace(LEVEL, level.unwrap_or(LEVEL));
             let mut argument = OsString::from(prefix(word).unwrap_or(word));
             if prefix(word).is_some() {
                 argument.push(file);

@@ -83,14 +83,15 @@ impl Measured {
     }
 }
 
-/// Command that generates a row in a separate process.
+/// Hidden command of this name, which makes the described history in a separate process.
 ///
 /// # Errors
-/// If this executable cannot be found.
-pub(super) fn command(row: &Row) -> Result<Command, Failure> {
-    let spec = serde_json::to_string(row).expect("invariant: a row is plain data");
+/// If this executable cannot be found, or a path is not Unicode.
+pub(super) fn command(name: &str, history: &impl Serialize) -> Result<Command, Failure> {
+    let spec = serde_json::to_string(history)
+        .map_err(|error| Failure::new(Exit::Usage, error.to_string(), "rename the folder"))?;
     let mut command = Command::new(super::this_program()?);
-    command.args(["bench", "row", &spec]).stdin(Stdio::null());
+    command.args(["bench", name, &spec]).stdin(Stdio::null());
     Ok(command)
 }
 
@@ -100,7 +101,7 @@ pub(super) fn command(row: &Row) -> Result<Command, Failure> {
 /// If the process cannot be started, or ends without a result.
 pub(crate) fn measure(row: &Row, limit: Duration) -> Result<Measured, Failure> {
     let broken = |what: String| Failure::new(Exit::Harness, what, "");
-    let mut child = command(row)?
+    let mut child = command("row", row)?
         .stdout(Stdio::piped())
         .spawn()
         .map_err(|error| broken(format!("cannot start a process for a history: {error}")))?;

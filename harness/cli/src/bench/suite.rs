@@ -118,6 +118,8 @@ fn parts(suite: Suite) -> Vec<Dimensions> {
     let unique = vec![0];
     let only = match suite {
         Suite::Everyday => return everyday(),
+        // Its histories have shapes instead of dimensions.
+        Suite::Transactions => return Vec::new(),
         Suite::Quick => Dimensions {
             functions: every,
             operations: vec![1_000, 100_000],

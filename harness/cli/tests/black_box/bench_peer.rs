@@ -103,3 +103,39 @@ fn a_peer_gets_the_files_that_a_suite_writes() {
     assert_eq!((rows(&ended).len(), written.stdout.lines().count()), (5, 5));
     assert_eq!(std::fs::read_dir(&temporary).unwrap().count(), 0);
 }
+
+fn transactions(tribunal: &Tribunal, more: &[&str]) -> Ended {
+    let suite = ["bench", "check", "--suite", "transactions", "--operations", "200"];
+    Ended::of(tribunal.command(&suite).args(more))
+}
+
+#[test]
+fn transactions_are_timed_at_three_levels() {
+    let tribunal = Tribunal::new();
+    let run = "run --cluster sim --workload rw-register --nemesis none --time-limit 2s --seed 1";
+    tribunal.call(&run.split(' ').collect::<Vec<_>>()).exits(0);
+    let flags = ["--repeat", "1", "--format", "json", "--run", "latest"];
+    let all = rows(&transactions(&tribunal, &flags).exits(0));
+    assert_eq!((all.len(), &all[17]["file"]), (18, &"run.txt".into()));
+    for row in all {
+        let verdict = if row["file"] == "fractured-200.txt" { "invalid" } else { "valid" };
+        assert!(row["tribunal"]["verdict"] == verdict && row["peer"].is_null(), "{row}");
+    }
+}
+
+#[test]
+fn a_peer_gets_the_level_of_transactions() {
+    let flags = ["--repeat", "1", "--format", "json", "--peer", "test {level} = causal -a -s {}"];
+    for row in rows(&transactions(&Tribunal::new(), &flags).exits(1)) {
+        assert_eq!(row["peer"]["verdict"] == "valid", row["level"] == "causal", "{row}");
+    }
+}
+
+#[test]
+fn flags_that_do_not_fit_transactions_are_refused() {
+    let tribunal = Tribunal::new();
+    transactions(&tribunal, &["--peer", "true {}"]).exits(64).prints("no {level}");
+    transactions(&tribunal, &["--keys", "3"]).exits(64).prints("--keys does not apply");
+    transactions(&tribunal, &["--operations", "0"]).exits(64).prints("out of range");
+    tribunal.call(&["bench", "check", "--run", "latest"]).exits(64).prints("--suite transactions");
+}
