@@ -29,11 +29,20 @@ class Call:
         return json.loads(self.output)
 
 
+@dataclass
+class Peers:
+    """Other checkers, as commands for `bench check --peer`."""
+
+    awdit: str | None
+    porcupine: str | None
+    porcupine_files: list[Path]
+
+
 class Bench:
     """The program, and a folder for its files."""
 
-    def __init__(self, program: Path, folder: Path, seed: int) -> None:
-        self.program, self.folder, self.seed = program, folder, seed
+    def __init__(self, program: Path, folder: Path, seed: int, peers: Peers) -> None:
+        self.program, self.folder, self.seed, self.peers = program, folder, seed, peers
         self.seeds = range(seed, seed + 3)
         (folder / "systems").symlink_to(ROOT / "systems")
 

@@ -1,6 +1,8 @@
 """Sections on the checkers."""
 
+import shlex
 import subprocess
+from typing import Any
 
 from bench import ROOT, VERDICTS, Bench, cost, span, table
 
@@ -55,26 +57,67 @@ is wrong, and the time also includes making the counterexample.
 """
 
 
+def timed_table(header: str, rows: list[tuple[str, Any]], peer: str) -> str:
+    """Table of the rows of `bench check`, each after its first cells."""
+    lines = []
+    for cells, row in rows:
+        ours, ratios = row["tribunal"], row["ratios"]
+        line = [cells, ours["outcome"]]
+        line += [f"{ours[f'{it}_nanoseconds'] / 1e9:.3f} s" for it in ["wall", "cpu"]]
+        line.append(f"{ours['peak_bytes'] / 1e6:,.0f} MB")
+        if ratios:
+            line += [f"{ratios[it]:.2f}" for it in ["wall", "cpu", "memory"]]
+        elif row["peer"]:
+            line += [row["peer"]["outcome"], "", ""]
+        lines.append(" | ".join(line))
+    header += " | Verdict | Time | Processor | Memory"
+    note = "Each figure is the median of five processes, and includes reading the file."
+    if any(row["peer"] for _, row in rows):
+        header += " | Ratio of time | Ratio of processor | Ratio of memory"
+        note += f"\nA ratio is {peer}'s figure on the same file, divided by Tribunal's."
+    return f"{note}\n\n{table(header, lines)}"
+
+
+def porcupine(bench: Bench) -> str:
+    if not bench.peers.porcupine:
+        return ""
+    files = bench.peers.porcupine_files
+    words = shlex.join([bench.peers.porcupine, *map(str, files)])
+    found = bench.call(f"bench check --format json --model kv --peer {words}", (0, 2)).json()
+    rows = [(f"`{file.stem}`", row) for file, row in zip(files, found, strict=True)]
+    return f"""## Porcupine's histories
+
+```sh
+tribunal bench check --model kv --peer COMMAND FILES
+```
+
+{timed_table("History", rows, "Porcupine")}
+"""
+
+
 def transactions(bench: Bench) -> str:
-    rows = []
-    generate = f"scripts/measure/figures/snapshots.py {bench.seed}"
-    for sessions, lag in [(20, 0), (20, 1000), (1000, 1000)]:
-        write_history(bench, f"{generate} {sessions} {lag}")
-        for level in ["read-committed", "strong-session-read-atomic", "causal"]:
-            calls = bench.thrice(f"check history.jsonl --consistency-model {level}", (0, 2))
-            verdict = VERDICTS[max(call.code for call in calls)]
-            rows.append(f"`{level}` | {sessions} | {lag} | {verdict} | {cost(calls)}")
+    record = "run --system etcd --workload rw-register --nemesis partition,kill,pause"
+    load = "--rate max --concurrency 20 --option key-dist=uniform --time-limit 60s"
+    common = f"--store recorded --seed {bench.seed}"
+    # A fault that is too mild to test anything leaves the run unknown.
+    findings = bench.call(f"{record} {load} {common} --format json", (0, 2)).json()["findings"]
+    count = next(it["cost"]["operations"] for it in findings if it["checker"] == "isolation")
+    check = f"bench check --suite transactions --run latest {common}"
+    peer = f"--peer {shlex.quote(bench.peers.awdit)}" if bench.peers.awdit else ""
+    found = bench.call(f"{check} {peer} --format json", (0, 2)).json()
+    rows = [(f"`{it['file'].removesuffix('.txt')}` | {it['level']}", it) for it in found]
     return f"""## Transactions
 
 ```sh
-{generate} SESSIONS LAG > history.jsonl
-tribunal check history.jsonl --consistency-model LEVEL
+tribunal {record} \\
+    {load} \\
+    {common}
+tribunal {check}{" --peer COMMAND" if peer else ""}
 ```
 
-The history has 100,000 transactions of one to five steps, whose reads miss up to `LAG` earlier
-transactions. With a lag of 0 the order of the file fits, which is the best case. Runs under faults
-resemble the last rows, because each timeout begins a new session. Reads by predicate are far
-slower: a few thousand such transactions can end *unknown*.
+[Benchmarks](design/benchmarks.md#transactions) describes the histories and levels. `serial` is the
+best case, because the order of its file fits. `run` is the history of etcd under faults, with
+{count:,} transactions.
 
-{table("Level | Sessions | Lag | Verdict | Time | Memory", rows)}
+{timed_table("History | Level", rows, "AWDIT")}
 """

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Measures one release build on an idle machine, and writes docs/figures.md.
 
-It takes about 15 minutes on two cores, and needs etcd, Redis, user namespaces and FUSE.
+It takes about 20 minutes on two cores, and needs etcd, Redis, user namespaces and FUSE.
+A COMMAND names its program by an absolute path; see --peer in docs/design/benchmarks.md.
 """
 
 import argparse
@@ -16,17 +17,19 @@ from pathlib import Path
 
 import checking
 import running
-from bench import ROOT, Bench
+from bench import ROOT, Bench, Peers
 
 SECTIONS = [
     running.first_runs,
     checking.linearizability,
+    checking.porcupine,
     checking.files,
     checking.transactions,
     running.simulator,
     running.model_checking,
     running.planted_bugs,
     running.live_clusters,
+    running.virtual_time,
 ]
 # Share of the processors that other work may use between two sections.
 BUSY_MAX = 0.1
@@ -77,12 +80,21 @@ def main() -> None:
     parser.add_argument("program", type=Path, help="a release build of tribunal")
     parser.add_argument("--seed", type=int, required=True, help="a seed that nothing was tuned on")
     parser.add_argument("--only", choices=names, help="print one section, also on a busy machine")
+    parser.add_argument("--awdit", metavar="COMMAND", help="also time AWDIT on the transactions")
+    parser.add_argument("--porcupine", metavar="COMMAND", help="also time Porcupine")
+    parser.add_argument(
+        "--porcupine-files", metavar="FILE", type=Path, nargs="+", help="its histories of kv"
+    )
     args = parser.parse_args()
+    files = [file.absolute() for file in args.porcupine_files or []]
+    if bool(args.porcupine) != bool(files) or not all(file.is_file() for file in files):
+        parser.error("give --porcupine together with --porcupine-files that exist")
+    peers = Peers(args.awdit, args.porcupine, files)
     for program in [str(args.program.absolute())] + ([] if args.only else ["etcd", "redis-server"]):
         if not shutil.which(program):
             parser.error(f"{program} is no program; build or install it")
     with tempfile.TemporaryDirectory() as folder:
-        bench = Bench(args.program.absolute(), Path(folder), args.seed)
+        bench = Bench(args.program.absolute(), Path(folder), args.seed, peers)
         if args.only:
             return print(names[args.only](bench))
         parts = [head(bench)]
@@ -91,7 +103,7 @@ def main() -> None:
             parts.append(section(bench))
             print(parts[-1], flush=True)
         require_idle()
-    (ROOT / "docs/figures.md").write_text("\n".join(parts))
+    (ROOT / "docs/figures.md").write_text("\n".join(filter(None, parts)))
 
 
 if __name__ == "__main__":

@@ -120,3 +120,25 @@ device.
 
 {table("System | `process` | `namespace` | With clocks | With disks", rows)}
 """
+
+
+def virtual_time(bench: Bench) -> str:
+    rows = []
+    flags = "--cluster virtual --nemesis none --time-limit 60s --seed SEED"
+    for system in ["etcd", "redis"]:
+        for rate in [10, 100]:
+            calls = bench.thrice(f"run --system {system} --rate {rate} {flags} --format json")
+            ends = [max(it.get("ended") or 0 for it in call.json()["phases"]) for call in calls]
+            speeds = (end / 1e9 / call.seconds for end, call in zip(ends, calls, strict=True))
+            rows.append(f"`{system}` | {rate} | {span(speeds, 1)}")
+    return f"""## Virtual time
+
+```sh
+tribunal run --system SYSTEM --rate RATE {flags}
+```
+
+The speed is the [virtual time](virtual.md) of a run, divided by the real time of the whole command,
+with set-up, check and report. A world uses one core.
+
+{table("System | Operations a second | Speed", rows)}
+"""
