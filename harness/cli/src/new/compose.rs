@@ -6,6 +6,7 @@ mod environment;
 mod found;
 mod front;
 mod grouping;
+mod health;
 mod inputs;
 mod installed;
 mod keys;
@@ -29,6 +30,7 @@ mod tests;
 mod text;
 mod toml;
 mod variables;
+mod volumes_from;
 mod words;
 mod yaml;
 
@@ -105,7 +107,9 @@ impl Translation {
         names.iter().try_for_each(|it| config.resolve(it))?;
         found.variables = Variables::new(&config.resolved, &config.written);
         let mut all: Vec<_> = names.iter().map(|it| Survey::of(&config, it)).collect();
-        all.retain(|it| it.replicas > 0);
+        for unused in all.extract_if(.., |it| it.replicas == 0) {
+            found.guess(unused.name, "left out, as it has 0 replicas; else change that number");
+        }
         selection::check_dependencies(&config, &all)?;
         outsiders::leave_out(&mut all, args, &mut found);
         let kinds: Vec<_> =
@@ -133,6 +137,9 @@ impl Translation {
         }
         if let Some(path) = config.unread_override() {
             found.note(&path.to_string_lossy(), "not read; add it with a second --from-compose");
+        }
+        if config.environment.values.contains_key("COMPOSE_FILE") {
+            found.note("COMPOSE_FILE", "not read; give each file with --from-compose");
         }
         // A user who names a language wants to write a client.
         let speaks = layout.builtin_client().filter(|_| matches!(language, Language::Python));

@@ -11,6 +11,7 @@ use super::lines::find_key;
 use super::loader::{Loader, read_env_file, wrong_file};
 use super::long_forms::LongForms;
 use super::text::{Text, WORD_END};
+use super::volumes_from;
 use super::yaml::{entries, is_on, items, scalar};
 use crate::exit::Failure;
 
@@ -58,7 +59,9 @@ impl Config {
         name.retain(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
         let name = name.trim_start_matches(['-', '_']).to_ascii_lowercase();
         environment.values.insert("COMPOSE_PROJECT_NAME".into(), name.clone());
-        let (written, Loader { environment, files, .. }) = load(environment)?;
+        let (mut written, Loader { environment, files, .. }) = load(environment)?;
+        volumes_from::expand(&mut written["services"])
+            .map_err(|it| wrong_file(format!("`volumes_from` of {it}: it has too many mounts")))?;
         Ok(Config {
             name,
             image_separator: '-',

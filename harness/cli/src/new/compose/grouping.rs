@@ -159,6 +159,7 @@ impl<'a> Traits<'a> {
     fn excludes(&self, other: &Traits<'_>) -> bool {
         let (a, b) = (self.service, other.service);
         differ(a.product, b.product)
+            || a.product == b.product && (a.tier() == Tier::Router) != (b.tier() == Tier::Router)
             || differ(self.is_voter, other.is_voter)
             || differ(self.configured, other.configured)
             || self.identities.iter().zip(other.identities).any(|(a, b)| differ(*a, b))

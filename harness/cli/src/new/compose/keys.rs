@@ -4,7 +4,8 @@ use serde_json::Value;
 use tribunal_cluster::container::CAPABILITIES;
 
 use super::service::Service;
-use super::words::is_listed;
+use super::volumes_from::lender;
+use super::words::{has_word, is_listed};
 use super::yaml::{entries, items, scalar};
 
 /// Keys that other modules translate.
@@ -24,9 +25,24 @@ const IGNORED: &str = "platform init tty stdin_open stop_signal stop_grace_perio
     cpu_shares cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpuset \
     blkio_config storage_opt cgroup cgroup_parent isolation runtime log_driver log_opt \
     deploy.mode deploy.endpoint_mode deploy.placement deploy.update_config deploy.rollback_config \
-    deploy.resources.reservations.cpus deploy.resources.reservations.memory";
+    deploy.resources.reservations.cpus deploy.resources.reservations.memory \
+    deploy.resources.reservations.pids volume_driver";
 
 impl Service<'_> {
+    /// Whether it looks like a server, and not like a tool, an engine or a whole machine.
+    fn is_ordinary_server(&self) -> bool {
+        let survey = self.member.survey;
+        let alike = self.layout.members.iter().filter(|it| it.survey.image == survey.image);
+        let serves = survey.publishes()
+            || !self.keys["expose"].is_null()
+            || survey.replicas > 1
+            || alike.count() > 1;
+        let is_machine = has_word(&survey.image, "dind systemd kindest")
+            || survey.image.contains("k3s")
+            || survey.command.contains("sbin/init");
+        survey.product.is_some() || serves && !is_machine
+    }
+
     /// Refuses the keys below `path` that cannot be honoured.
     pub(super) fn check_keys(&mut self, path: &[&str], keys: &Value) {
         for (key, value) in entries(keys) {
@@ -41,8 +57,8 @@ impl Service<'_> {
                 | ["networks", _]
                 | ["deploy", "resources"]
                 | ["deploy", "resources", _] => self.check_keys(&path, value),
-                ["privileged"] if self.member.survey.product.is_some() => {
-                    self.note("`privileged` is ignored, as this server rarely needs it");
+                ["privileged"] if self.is_ordinary_server() => {
+                    self.note("`privileged` is ignored, as a server rarely needs it");
                 }
                 ["build"] | ["networks", _, "aliases" | "ipv4_address"] => {}
                 ["scale"] | ["deploy", "replicas"] if text.parse::<u64>().is_ok() => {}
@@ -64,7 +80,13 @@ impl Service<'_> {
                 ["network_mode" | "net"] => {
                     self.refuse(&path, "each node needs its own address, so that links can be cut");
                 }
-                ["volumes_from"] => self.refuse(&path, "give both services a named volume"),
+                ["volumes_from"] => {
+                    let services = &self.config.written["services"];
+                    if items(value).iter().any(|it| lender(services, it).is_none()) {
+                        self.refuse(&path, "it must name services of this project");
+                    }
+                    self.note("`volumes_from` omits the volumes that only an image declares");
+                }
                 ["pre_start" | "post_start"] => self.refuse(&path, "write it as a [[step]]"),
                 _ => self.refuse(&path, "system.toml has nothing like it"),
             }

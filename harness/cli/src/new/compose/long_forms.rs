@@ -89,6 +89,9 @@ impl LongForms<'_> {
     }
 
     pub(super) fn path(&self, written: &str) -> PathBuf {
+        // A path of Windows stays absolute, so that it is missing instead of being another one.
+        let root = if has_drive(written) { "/" } else { "" };
+        let written = &format!("{root}{}", written.replace('\\', "/"));
         let home = self.environment.values.get("HOME").zip(written.strip_prefix('~'));
         let written = home.map_or_else(|| written.into(), |(home, rest)| format!("{home}{rest}"));
         let mut path = PathBuf::new();
@@ -133,12 +136,21 @@ impl LongForms<'_> {
     }
 
     fn mount(&self, value: &Value) -> Result<Value, &'static str> {
-        let mut mount = match scalar(value).split(':').collect::<Vec<_>>()[..] {
+        let text = scalar(value);
+        let mut parts: Vec<_> = text.split(':').collect();
+        // Without a second path, the letter is the name of a volume.
+        if has_drive(text) && parts.get(2).is_some_and(|it| it.starts_with('/')) {
+            let drive = parts.remove(0);
+            parts[0] = &text[..=drive.len() + parts[0].len()];
+        }
+        let mut mount = match parts[..] {
             _ if value.is_object() => value.clone(),
             [source, target, ref modes @ ..] => {
-                let kind = if source.starts_with(['.', '/', '~']) { "bind" } else { "volume" };
-                let read_only = modes.concat().split(',').any(|it| it == "ro").to_string();
-                json!({"type": kind, "source": source, "target": target, "read_only": read_only})
+                let is_path = source.starts_with(['.', '~']) || source.contains(['/', '\\']);
+                let kind = if is_path { "bind" } else { "volume" };
+                let has = |mode| modes.join(",").split(',').any(|it| it == mode).to_string();
+                json!({"type": kind, "source": source, "target": target, "read_only": has("ro"),
+                    "volume": {"nocopy": has("nocopy")}})
             }
             _ => json!({"type": "volume", "target": value}),
         };
@@ -148,6 +160,10 @@ impl LongForms<'_> {
         mount = self.located(&mount, "target");
         Ok(if mount["type"] == "bind" { self.located(&mount, "source") } else { mount })
     }
+}
+
+fn has_drive(path: &str) -> bool {
+    matches!(path.as_bytes(), [letter, b':', b'/' | b'\\', ..] if letter.is_ascii_alphabetic())
 }
 
 /// A map, or the short form of one, which is the value of `key`.

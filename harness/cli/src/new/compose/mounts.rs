@@ -31,6 +31,11 @@ impl Service<'_> {
         let without_options = |it| scalar(it).split(':').next().unwrap_or_default().to_owned();
         let mut tmpfs: Vec<_> = items(&self.keys["tmpfs"]).iter().map(without_options).collect();
         let mounts = items(&self.keys["volumes"]);
+        if items(&self.keys["tmpfs"]).iter().any(|it| scalar(it).contains(':'))
+            || mounts.iter().any(|it| it["tmpfs"].is_object())
+        {
+            self.note("the size and other options of a tmpfs are ignored");
+        }
         for (at, mount) in mounts.iter().enumerate() {
             let (source, target) = (scalar(&mount["source"]), scalar(&mount["target"]));
             if mounts[at + 1..].iter().any(|it| it["target"] == target) {
@@ -50,7 +55,11 @@ impl Service<'_> {
                 });
                 continue;
             }
-            match self.kind_of(mount) {
+            let kind = self.kind_of(mount);
+            if matches!(kind, Ok(Mount::Volume)) {
+                self.warn_of_volume(mount);
+            }
+            match kind {
                 Ok(Mount::Volume) if self.users(mount).0 > 1 => self.share(target, source),
                 Ok(Mount::Volume) => volumes.push(target.to_owned()),
                 Ok(Mount::Memory) => tmpfs.push(target.to_owned()),
@@ -65,6 +74,32 @@ impl Service<'_> {
         }
         self.files("configs", "/", "copy");
         self.files("secrets", "/run/secrets", "secrets");
+    }
+
+    fn warn_of_volume(&mut self, mount: &Value) {
+        let (source, target) = (scalar(&mount["source"]), scalar(&mount["target"]));
+        if is_on(&mount["volume"]["nocopy"]) {
+            self.note("`nocopy` is ignored");
+        }
+        if self.config.resolved["volumes"][source]["driver"]
+            .as_str()
+            .is_some_and(|it| it != "local")
+        {
+            self.note("the `driver` of a volume is ignored");
+        }
+        let mut all = self.layout.members.iter().flat_map(|it| items(&it.survey.keys["volumes"]));
+        let is_inside = all.any(|it| {
+            it["type"] == "bind"
+                && it["source"] != source
+                && Path::new(source).starts_with(scalar(&it["source"]))
+        });
+        let is_repeated = self.users(mount).0 == 1
+            && items(&self.keys["volumes"])
+                .iter()
+                .any(|it| it["source"] == source && it["target"] != target);
+        if is_inside || is_repeated {
+            self.note(&format!("{target} is apart from the other mount that has its files"));
+        }
     }
 
     /// Number of containers that mount the same source, and the kinds of those that may write.
@@ -160,6 +195,9 @@ impl Service<'_> {
     /// Translates `configs` or `secrets`, whose relative targets are in `folder`.
     fn files(&mut self, kind: &str, folder: &str, table: &str) {
         for file in items(&self.keys[kind]) {
+            if ["uid", "gid", "mode"].iter().any(|it| !file[it].is_null()) {
+                self.note(&format!("`uid`, `gid` and `mode` of `{kind}` are ignored"));
+            }
             let name = scalar(&file["source"]);
             let target = Path::new(folder).join(file["target"].as_str().unwrap_or(name));
             let (target, path) = (target.display().to_string(), [kind, name]);

@@ -11,7 +11,7 @@ use super::products::CONSUL;
 use super::selection::Kind;
 use super::service::Service;
 use super::toml::{key, list, quoted};
-use super::words::{has_word, names_in, places_of};
+use super::words::{has_word, is_listed, names_in, places_of};
 use super::yaml::{entries, is_on, items, scalar};
 
 impl Service<'_> {
@@ -63,6 +63,22 @@ impl Service<'_> {
             survey.hosts.iter().filter(|host| apart.iter().any(|it| it.hosts.contains(host)))
         {
             self.note(&format!("the name {host} now leads to all of them; change it in `hosts`"));
+        }
+        for network in survey.networks() {
+            for (key, value) in entries(&self.config.resolved["networks"][network]) {
+                if is_listed("driver driver_opts enable_ipv6 internal", key)
+                    && !value.is_null()
+                    && !is_listed("bridge overlay false", scalar(value))
+                {
+                    self.note(&format!("`{key}` of a network is ignored"));
+                }
+            }
+        }
+        let mut tasks = names_in(&survey.settings).filter_map(|it| it.strip_prefix("tasks."));
+        if tasks.any(|it| !self.config.written["services"][it].is_null())
+            || ["{{.Task", "{{.Node", "{{.Service"].iter().any(|it| survey.settings.contains(it))
+        {
+            self.note("the templates and `tasks.` names of Swarm mean nothing in a run");
         }
         let has_address = [&survey.settings, &survey.mounted].iter().any(|text| {
             names_in(text).any(|it| has_word(it, "client addresses") && !survey.hosts.contains(&it))

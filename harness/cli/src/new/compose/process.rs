@@ -1,4 +1,4 @@
-//! Entry point, command, environment and health check of a service.
+//! Entry point, command and environment of a service.
 
 use serde_json::Value;
 
@@ -6,7 +6,7 @@ use super::service::Service;
 use super::text::{Text, VARIABLE, WORD_END};
 use super::toml::{key, list, quoted};
 use super::variables::joined;
-use super::yaml::{entries, is_on, items, scalar};
+use super::yaml::{entries, items, scalar};
 
 impl Service<'_> {
     /// Lines with `program` and `args`.
@@ -23,24 +23,6 @@ impl Service<'_> {
         }
         text.extend((!words.is_empty()).then(|| format!("args = {}\n", list(&words))));
         text
-    }
-
-    /// Line with `ready`, unless the default fits.
-    pub(super) fn ready(&mut self) -> String {
-        let (check, mut others) = (self.health_check(), self.layout.members.iter());
-        if !check.is_empty() {
-            return format!("ready = {{ run = {} }}\n", list(&check));
-        }
-        if others.any(|it| it.survey.waits_for(self.member.survey, "service_healthy")) {
-            return "ready = { image-check = true }\n".into();
-        }
-        if self.member.port.is_none() || self.layout.is_single_inner_node(self.member) {
-            self.found.guess(self.name, "keeps running; else give --as-job or --without");
-        }
-        if self.member.port.is_none() {
-            self.found.guess(self.name, "ready after 1 s, for lack of a port; else write `ready`");
-        }
-        String::new()
     }
 
     /// The value of the key at `path`, with its variables set apart.
@@ -66,7 +48,7 @@ impl Service<'_> {
     }
 
     /// Words of a command, which is a list or a text.
-    fn words(&mut self, path: &[&str]) -> Vec<String> {
+    pub(super) fn words(&mut self, path: &[&str]) -> Vec<String> {
         let [written, resolved] =
             [self.written, self.keys].map(|keys| path.iter().fold(keys, |keys, key| &keys[key]));
         let text = match written.as_str() {
@@ -80,17 +62,6 @@ impl Service<'_> {
             self.refuse(path, "a variable that may be secret is not one word; write a list");
         }
         self.template(path, &text).split_terminator(WORD_END).map(String::from).collect()
-    }
-
-    pub(super) fn health_check(&mut self) -> Vec<String> {
-        let check = &self.keys["healthcheck"];
-        let mut words = match check["test"][0].as_str().filter(|_| !is_on(&check["disable"])) {
-            Some("CMD") => Vec::new(),
-            Some("CMD-SHELL") => vec!["/bin/sh".to_owned(), "-c".to_owned()],
-            _ => return Vec::new(),
-        };
-        words.extend(self.words(&["healthcheck", "test"]).into_iter().skip(1));
-        words
     }
 
     /// Lines of `env`.

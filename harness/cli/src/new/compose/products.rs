@@ -1,6 +1,6 @@
 //! Well-known servers. A Compose file often leaves out what their images imply.
 
-use super::words::{base_name, is_listed, words_of};
+use super::words::{base_name, has_word, is_listed, words_of};
 
 /// Place of a server in its system. Clients prefer the later ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,6 +24,9 @@ pub(super) const ETCD: Product = ("etcd", Tier::Store, Some(2379));
 pub(super) const MONGOS: Product = ("mongos", Tier::Router, Some(27017));
 pub(super) const MONGO: Product = ("mongo mongod mongodb", Tier::Store, Some(27017));
 pub(super) const CONSUL: Product = ("consul", Tier::Store, Some(8500));
+pub(super) const ZOOKEEPER: Product = ("zookeeper", Tier::Side, Some(2181));
+pub(super) const ARANGO: Product = ("arangodb arangod", Tier::Store, Some(8529));
+pub(super) const ELASTIC: Product = ("elasticsearch opensearch", Tier::Store, Some(9200));
 pub(super) const POSTGRES: Product = (
     "postgres postgresql postgis pgvector timescaledb citus patroni spilo",
     Tier::Store,
@@ -49,7 +52,7 @@ const PRODUCTS: &[Product] = &[
     MYSQL,
     ("cassandra scylla scylladb", Tier::Store, Some(9042)),
     ("cockroach cockroachdb", Tier::Store, Some(26257)),
-    ("elasticsearch opensearch", Tier::Store, Some(9200)),
+    ELASTIC,
     KAFKA,
     ("rabbitmq", Tier::Store, Some(5672)),
     ("nats", Tier::Store, Some(4222)),
@@ -66,7 +69,7 @@ const PRODUCTS: &[Product] = &[
     ("tserver yugabyted", Tier::Store, Some(5433)),
     ("nacos", Tier::Store, Some(8848)),
     ("solr", Tier::Store, Some(8983)),
-    ("zookeeper", Tier::Side, Some(2181)),
+    ZOOKEEPER,
     ("keeper", Tier::Side, Some(9181)),
     ("pd", Tier::Side, Some(2379)),
     ("tikv", Tier::Side, Some(20160)),
@@ -80,7 +83,7 @@ const PRODUCTS: &[Product] = &[
     ("mqbroker", Tier::Store, Some(10911)),
     ("nsqd", Tier::Store, Some(4150)),
     ("couchbase", Tier::Store, Some(8091)),
-    ("arangodb arangod", Tier::Store, Some(8529)),
+    ARANGO,
     ("rethinkdb", Tier::Store, Some(28015)),
     ("aerospike", Tier::Store, Some(3000)),
     ("crate", Tier::Store, Some(4200)),
@@ -92,6 +95,9 @@ const PRODUCTS: &[Product] = &[
     ("jobmanager", Tier::Store, Some(8081)),
     ("ndbd ndbmtd", Tier::Side, None),
     ("registry connect rest ksqldb ksql logstash apm mirrormaker", Tier::Addition, None),
+    ("graphd", Tier::Router, Some(9669)),
+    ("vminsert", Tier::Router, Some(8480)),
+    ("vmselect", Tier::Router, Some(8481)),
     ("tidb", Tier::Router, Some(4000)),
     ("proxysql", Tier::Router, Some(6033)),
     PROXY,
@@ -120,4 +126,10 @@ pub(super) fn named(name: &str) -> Option<Product> {
         |it: &String| it.len() > 1 && !is_listed(EDITIONS, it) && it.parse::<u64>().is_err();
     let last = words_of(&name).into_iter().rfind(is_telling)?;
     PRODUCTS.iter().copied().find(|it| is_listed(it.0, &last))
+}
+
+/// Proxy in a name that ends with the servers behind it, such as `haproxy-redis`.
+pub(super) fn proxy_in(name: &str) -> Option<Product> {
+    named(name).filter(|it| it.1 == Tier::Store && *it != MONGO)?;
+    PRODUCTS.iter().copied().find(|it| it.1 == Tier::Router && has_word(short_name(name), it.0))
 }

@@ -11,7 +11,7 @@ use super::layout::{Group, Layout, Member};
 use super::ports;
 use super::selection::Kind;
 use super::toml::{key, list, quoted};
-use super::words::{has_word, is_listed};
+use super::words::{has_word, is_listed, is_switched_off};
 use super::yaml::{entries, scalar};
 
 /// Parts of the settings by which a member forms its cluster.
@@ -85,10 +85,16 @@ impl<'a> Service<'a> {
             text += " }\n";
         }
         self.warn_of_missing_setup(group);
+        let has_voter = self.layout.members_of(group).iter().any(|it| !it.survey.only_observes());
+        if group.votes && has_voter && survey.only_observes() {
+            let guess = "counts for the majority, but may have no vote; else remove its `part-of`";
+            self.found.guess(self.name, guess);
+        }
         let (names, process) =
-            (self.network(), self.command() + &self.environment() + &self.ready());
+            (self.network(), self.command() + &self.environment() + &self.ready(group));
+        let step = self.forming_step(group);
         format!(
-            "{text}\n[group.container]\n{names}{}\n[[group.process]]\n{process}\n",
+            "{text}\n[group.container]\n{names}{}\n[[group.process]]\n{process}\n{step}",
             self.container
         )
     }
@@ -120,9 +126,10 @@ impl<'a> Service<'a> {
             self.note(&format!(
                 "its health check is the job {name}, which shares only its volumes"
             ));
+            let within = self.start_limit().map(|it| it + "\n").unwrap_or_default();
             text += &format!(
-                "{}after-start = [\"{table}\"]\nretry = true\nprogram = {}\nargs = {}\n{env}\n\
-                 [job.container]\n{}\n",
+                "{}after-start = [\"{table}\"]\nretry = true\nprogram = {}\nargs = {}\n\
+                 {within}{env}\n[job.container]\n{}\n",
                 self.head("job", name),
                 quoted(program),
                 list(args),
@@ -182,8 +189,13 @@ impl<'a> Service<'a> {
             .iter()
             .map(|it| it.survey)
             .flat_map(|it| [&it.settings, &it.mounted, &it.health_check])
-            .any(|text| FORMING_COMMANDS.iter().any(|it| text.contains(it)));
+            .any(|text| {
+                FORMING_COMMANDS.iter().any(|it| text.contains(it) && !is_switched_off(it, text))
+            });
         let needs_command = has_word(&survey.image, "cockroach vault")
+            || [&survey.settings, &survey.mounted]
+                .iter()
+                .any(|it| is_switched_off("start_on_boot", &it.replace('-', "_")))
             || survey.is_of_redis_cluster()
             || survey.setting("repl set").is_some();
         let has_help = self.layout.members.iter().any(|it| {

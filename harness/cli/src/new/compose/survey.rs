@@ -6,9 +6,11 @@ use serde_json::Value;
 
 use super::config::Config;
 use super::inputs;
-use super::products::{self, CONSUL, KAFKA, MONGO, MONGOS, Product, SENTINEL, Tier};
-use super::words::{base_name, has_word, is_listed, names_in, words_of};
-use super::yaml::{entries, items, scalar};
+use super::products::{
+    self, ARANGO, CONSUL, ELASTIC, KAFKA, MONGO, MONGOS, Product, SENTINEL, Tier,
+};
+use super::words::{base_name, has_word, is_listed, is_off, names_in, words_of};
+use super::yaml::{entries, is_on, items, scalar};
 
 /// Number of hosts that are taken from a range such as `db{1...4}`.
 const RANGE_HOSTS_MAX: usize = 64;
@@ -64,7 +66,8 @@ impl<'a> Survey<'a> {
         let settings = format!("{command}{variables}");
         let dockerfile = inputs::dockerfile(config, &keys["build"]).unwrap_or_default();
         let mounted = inputs::text(config, keys, &settings, &dockerfile);
-        let check: Vec<_> = items(&keys["healthcheck"]["test"]).iter().map(scalar).collect();
+        let check = items(&keys["healthcheck"]["test"]).iter().map(scalar);
+        let check: Vec<_> = check.filter(|_| !is_on(&keys["healthcheck"]["disable"])).collect();
         let arguments = words.iter().skip(usize::from(program.is_some())).copied();
         // A user or a database is often named like a service.
         let values = entries(&keys["environment"]).into_iter();
@@ -124,9 +127,16 @@ impl<'a> Survey<'a> {
                     is_changed && it != MONGO && it.1 == Tier::Store && named.1 != Tier::Store
                 })
         });
+        // All images or services of a project may begin with the name of its proxy.
+        let named_proxy = products::proxy_in(self.name);
+        let is_store = named_proxy.is_none()
+            && products::named(self.name).is_some_and(|it| it.1 == Tier::Store);
+        let proxy = products::proxy_in(scalar(&self.keys["image"])).filter(|_| !is_store);
         let product = of_image
             .filter(|it| it.1 == Tier::Router)
             .or(of_work)
+            .or(proxy)
+            .or(named_proxy.filter(|_| of_image.is_none()))
             .or(of_name)
             .or(of_image)
             .or(of_settings);
@@ -161,6 +171,8 @@ impl<'a> Survey<'a> {
     fn find_tier(&self) -> Tier {
         if self.product == Some(CONSUL) && self.is_voter() == Some(false) {
             Tier::Addition
+        } else if self.only_routes() {
+            Tier::Router
         } else if self.setting("process roles") == Some("controller")
             || self.setting("node roles").is_some_and(|it| is_listed("master cluster_manager", it))
         {
@@ -170,15 +182,50 @@ impl<'a> Survey<'a> {
         }
     }
 
+    /// Whether it runs a store in a role that has neither data nor a vote.
+    fn only_routes(&self) -> bool {
+        let is_named = has_word(self.name, "coordinator coordinating coordination coord");
+        match self.product {
+            Some(ARANGO) => {
+                let role = self.setting("my role").or_else(|| self.configured("my-role"));
+                role.map_or(is_named, |it| is_listed("coordinator", it))
+            }
+            Some(ELASTIC) => self.setting("node roles").map_or_else(
+                || self.has_off("node.master") && self.has_off("node.data"),
+                |it| names_in(it).all(|role| is_listed("ingest remote_cluster_client", role)),
+            ),
+            _ => false,
+        }
+    }
+
+    /// Whether its settings say that it follows its cluster without a vote.
+    pub(super) fn only_observes(&self) -> bool {
+        self.has_off("node.master")
+            || self.setting("node roles").is_some_and(|it| !has_word(it, "master manager"))
+            || self.setting("peer type") == Some("observer")
+            || self.settings.contains("non-voter") && !self.has_off("non-voter")
+    }
+
+    fn has_off(&self, name: &str) -> bool {
+        self.setting(name).or_else(|| self.configured(name)).is_some_and(is_off)
+    }
+
     /// Whether it takes part in elections, for servers whose settings say that.
     pub(super) fn is_voter(&self) -> Option<bool> {
         if self.product != Some(CONSUL) {
             return self.setting("process roles").map(|it| it.contains("controller"));
         }
         let words: Vec<_> = names_in(&self.settings).chain(names_in(&self.mounted)).collect();
-        let is_server = words
+        if words.windows(2).any(|it| it[0].trim_start_matches('-') == "server" && it[1] == "false")
+        {
+            return Some(false);
+        }
+        let mut on = words
             .iter()
-            .any(|it| is_listed("-server --server -dev", it) || it.contains("bootstrap"))
+            .enumerate()
+            .filter(|(at, _)| !words.get(at + 1).is_some_and(|it| is_off(it)));
+        let is_server = on
+            .any(|(_, it)| is_listed("-server --server -dev", it) || it.contains("bootstrap"))
             || words.windows(2).any(|it| it == ["server", "true"])
             || has_word(self.name, "server");
         let joins = words.contains(&"agent") && words.iter().any(|it| it.ends_with("join"));

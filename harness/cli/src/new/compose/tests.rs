@@ -1,6 +1,7 @@
 //! Translations of small projects.
 
 mod guesses;
+mod meaning;
 mod reading;
 mod secrets;
 

@@ -44,6 +44,16 @@ pub(super) fn places_of(name: &str, text: &str) -> Vec<usize> {
     text.match_indices(name).map(|it| it.0).filter(is_whole).collect()
 }
 
+/// Whether the text has names with this ending, and gives each a value such as `false`.
+pub(super) fn is_switched_off(ending: &str, text: &str) -> bool {
+    let mut values = text.split(ending).skip(1).filter(|it| !it.starts_with(is_of_name)).peekable();
+    values.peek().is_some() && values.all(|it| names_in(it).next().is_some_and(is_off))
+}
+
+pub(super) fn is_off(value: &str) -> bool {
+    is_listed("false no off 0", value)
+}
+
 /// Each `PORT` of `HOST:PORT` in a text.
 pub(super) fn ports_after(host: &str, text: &str) -> Vec<u16> {
     let port =

@@ -189,5 +189,5 @@ pub(super) fn scalar(value: &Value) -> &str {
 
 /// Whether a switch is on.
 pub(super) fn is_on(value: &Value) -> bool {
-    matches!(scalar(value), "true" | "yes" | "on")
+    super::words::is_listed("true yes y on", scalar(value))
 }
