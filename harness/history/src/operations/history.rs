@@ -34,6 +34,8 @@ pub struct History {
     remarks: Vec<StoredRemark>,
     /// Operations that the history of a long run lacks.
     dropped: Option<Box<Dropped>>,
+    /// See [`History::has_real_time`].
+    pub(crate) lacks_real_time: bool,
     /// See [`crate::Record::test`]. It is here because a record can get no further field.
     pub(crate) test: TestFile,
 }
@@ -174,8 +176,16 @@ impl History {
 
     /// Returns a history without events, but with the same values and time base.
     pub(crate) fn emptied(&self) -> History {
-        let test = self.test.clone();
-        History { values: self.values.clone(), clock: self.clock, test, ..History::default() }
+        let (values, test) = (self.values.clone(), self.test.clone());
+        let History { clock, lacks_real_time, .. } = *self;
+        History { values, clock, lacks_real_time, test, ..History::default() }
+    }
+
+    /// Whether the events tell which operations ran at the same time. Those of a file without
+    /// invocations do not.
+    #[doc(hidden)]
+    pub const fn has_real_time(&self) -> bool {
+        !self.lacks_real_time
     }
 
     /// Unit of the events' times.

@@ -158,6 +158,12 @@ impl Values {
         self.stored.push_step(step)
     }
 
+    /// As [`Values::add_step`], for a step that no invocation has had.
+    #[inline(always)]
+    pub(crate) fn add_new_step(&mut self, step: [ValueId; 3]) -> ValueId {
+        self.stored.push_new_step(step)
+    }
+
     /// Returns the id of a transaction's list of steps, which is new if one of them is plain.
     #[inline]
     pub(crate) fn add_steps(&mut self, steps: &[ValueId]) -> ValueId {

@@ -1,4 +1,4 @@
-//! Reads ahead in a long file: other threads parse its next blocks with the direct reader.
+//! Reads ahead in a long file: other threads parse its next blocks.
 //!
 //! Each block gets a table of values of its own. The reading thread takes the blocks in order,
 //! absorbs their values and adds their entries. A parser stops at the first entry that it cannot
@@ -61,6 +61,7 @@ struct Parser {
 
 /// Blocks that were read from a file, but not yet taken.
 pub(super) struct Ahead {
+    layout: Layout,
     parsers: Vec<Parser>,
     /// Parser of each block, in the order of the file.
     waiting: VecDeque<usize>,
@@ -84,6 +85,7 @@ impl Ahead {
         let parsers: Vec<Parser> =
             (0..count).map_while(|_| Parser::start(layout, has_plain_steps)).collect();
         (!parsers.is_empty()).then(|| Ahead {
+            layout,
             parsers,
             waiting: VecDeque::new(),
             sent: 0,
@@ -131,7 +133,7 @@ impl Ahead {
         bytes.truncate(filled);
         // The rest stays shorter than a block.
         let is_late = |end: &usize| self.end.is_none() && filled - end < self.block_bytes;
-        block.length = end_of_last_entry(bytes).filter(is_late).unwrap_or(filled);
+        block.length = end_of_last_entry(bytes, self.layout).filter(is_late).unwrap_or(filled);
         self.rest.clear();
         self.rest.extend_from_slice(&bytes[block.length..]);
         block
@@ -154,9 +156,13 @@ impl Parser {
     }
 }
 
-/// Position after the brace that ends the last whole line; `None` if no brace does.
-fn end_of_last_entry(bytes: &[u8]) -> Option<usize> {
+/// Position after the brace that ends the last whole line; `None` if no brace does. In a format
+/// of lines, the position after that line.
+fn end_of_last_entry(bytes: &[u8], layout: Layout) -> Option<usize> {
     let line_end = bytes.iter().rposition(|byte| *byte == b'\n')?;
+    if matches!(layout, Layout::Log | Layout::Plume) {
+        return Some(line_end + 1);
+    }
     let last = bytes[..line_end].iter().rposition(|byte| !b" \t\r\n,".contains(byte))?;
     (bytes[last] == b'}').then_some(last + 1)
 }

@@ -291,6 +291,7 @@ impl Assembler {
         if self.history.is_empty() && self.notes.dropped == 0 && !is_only_of_others {
             return Err(ReadError::Empty { warnings: self.warnings });
         }
+        self.history.lacks_real_time = self.notes.has_only_completions;
         let faults = self.settle_times();
         self.history.renumber(ProcessId(TEMPORARY_MIN), ProcessId(self.process_max + 1));
         Ok(Parsed {

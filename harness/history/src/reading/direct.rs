@@ -11,7 +11,7 @@ use super::entry::{Entry, Kind, ProcessField, function};
 use super::scanner::{Lead, Scanner};
 use super::source::Source;
 use super::times::TimeField;
-use super::{ReadError, number, short};
+use super::{ReadError, log, number, plume, short};
 use crate::operations::values::Renumbering;
 use crate::{EventKind, Function, NodeId, ValueId, Values};
 
@@ -29,6 +29,10 @@ pub(super) enum Layout {
     JsonObjects,
     /// JSON objects, each after a comma.
     JsonArray,
+    /// Lines of a log.
+    Log,
+    /// Lines of Plume.
+    Plume,
 }
 
 /// Adds entries until the next one needs the general reader, or a part is full. `members` is reused
@@ -47,7 +51,7 @@ pub(super) fn read_entries(
         let added = parsed.add_to(assembler, source);
         source.entries = parsed;
         if added.is_err() || assembler.is_part_full() {
-            return added;
+            return added.map(drop);
         }
     }
     match layout {
@@ -84,27 +88,29 @@ pub(super) struct Entries {
     /// Layout that was assumed; `None` if there are no entries to add.
     layout: Option<Layout>,
     /// Each entry, whose line counts from the end of the one before, and the text up to its end.
-    all: Vec<(Entry, Extent)>,
-    values: Values,
+    pub(super) all: Vec<(Entry, Extent)>,
+    /// Steps of Plume, each with the length of its line.
+    pub(super) steps: Vec<(plume::Step, u32)>,
+    pub(super) values: Values,
     ids: Renumbering,
 }
 
 /// Arguments of [`Source::consume_entry`].
 #[derive(Clone, Copy, Default)]
-struct Extent {
-    length: u32,
-    lines: u32,
-    line_began: u32,
+pub(super) struct Extent {
+    pub(super) length: u32,
+    pub(super) lines: u32,
+    pub(super) line_began: u32,
 }
 
 impl Entries {
-    /// Adds the entries, or those up to the end of a part.
-    fn add_to(
+    /// Adds the entries, or those up to the end of a part. Returns their number.
+    pub(super) fn add_to(
         &mut self,
         assembler: &mut Assembler,
         source: &mut Source<'_>,
-    ) -> Result<(), ReadError> {
-        let Entries { layout, all, values, ids } = self;
+    ) -> Result<u64, ReadError> {
+        let (Entries { layout, all, values, ids, .. }, mut count) = (self, 0);
         *layout = None;
         assembler.values().absorb(values, ids);
         for (entry, Extent { length, lines, line_began }) in all {
@@ -112,11 +118,12 @@ impl Entries {
             entry.renumber(ids);
             source.consume_entry(*length as usize, u64::from(*lines), *line_began as usize);
             assembler.add(entry)?;
+            count += 1;
             if assembler.is_part_full() {
                 break;
             }
         }
-        Ok(())
+        Ok(count)
     }
 }
 
@@ -126,6 +133,8 @@ pub(super) fn parse_block(block: &mut Block, layout: Layout, has_plain_steps: bo
     block.entries.all.clear();
     block.entries.values.clear();
     match layout {
+        Layout::Log => log::parse_block(block),
+        Layout::Plume => plume::parse_block(block),
         Layout::Edn => block_entries::<false>(block, layout, has_plain_steps),
         _ => block_entries::<true>(block, layout, has_plain_steps),
     }

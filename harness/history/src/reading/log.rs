@@ -6,12 +6,14 @@
 
 use std::cell::LazyCell;
 
+use super::ahead::Block;
 use super::assemble::Assembler;
+use super::direct::{Entries, Extent, Layout};
 use super::entry::{Entry, Kind, ProcessField, function};
 use super::forms::Forms;
 use super::lexer::{Lexer, TextKind, Token};
+use super::lines::{LineReader, each_line};
 use super::source::{ReadFailure, Source};
-use super::unpack::explain;
 use super::{PartJudge, ReadError, short};
 use crate::{EventKind, ValueId, Values};
 
@@ -27,81 +29,63 @@ pub(super) fn read_log(
     assembler: &mut Assembler,
     judge: &mut Option<&mut dyn PartJudge>,
 ) -> Result<(), ReadError> {
-    let mut parts = Forms::new(Source::empty(), Lexer::Edn);
-    let mut has_operations = false;
-    each_line(source, assembler, judge, |line, number, assembler| {
-        let Some(found) = find_operation(line) else {
-            assembler.notes.other_lines += 1;
-            return Ok(());
-        };
-        has_operations = true;
-        let entry = operation(&mut parts, &found, number, assembler.values())?;
-        assembler.add(&entry)
-    })?;
-    if has_operations {
+    let mut log = Log { parts: Forms::new(Source::empty(), Lexer::Edn), has_operations: false };
+    each_line(source, assembler, judge, &mut log)?;
+    if log.has_operations {
         return Ok(());
     }
     Err(ReadError::Unknown("no line contains an operation; give JSON, EDN or a log of Jepsen"))
 }
 
-/// Passes each line to `read`, with its number. An error in a last line without a line feed only
-/// means that the file is cut.
-pub(super) fn each_line(
-    source: &mut Source<'_>,
-    assembler: &mut Assembler,
-    judge: &mut Option<&mut dyn PartJudge>,
-    mut read: impl FnMut(&[u8], u64, &mut Assembler) -> Result<(), ReadError>,
-) -> Result<(), ReadError> {
-    let mut line = Vec::new();
-    while assembler.goes_on(judge) {
-        let number = source.line();
-        let is_finished = match take_line(source, &mut line) {
-            Ok(Some(is_finished)) => is_finished,
-            Ok(None) => break,
-            Err(ReadFailure::Io(error)) => return Err(explain(error)),
-            Err(ReadFailure::Ended | ReadFailure::Bad(..)) => {
-                let max = source.form_max();
-                let reason = format!("longer than {max} bytes; this is not a history");
-                assembler.reject(number, None, &reason)?;
-                skip_line(source)?;
-                continue;
-            }
+struct Log {
+    parts: Forms<'static>,
+    has_operations: bool,
+}
+
+impl LineReader for Log {
+    const LAYOUT: Layout = Layout::Log;
+
+    fn read(&mut self, line: &[u8], number: u64, to: &mut Assembler) -> Result<(), ReadError> {
+        let Some(found) = find_operation(line) else {
+            to.notes.other_lines += 1;
+            return Ok(());
         };
-        match read(&line, number, assembler) {
-            Err(ReadError::Line { line, .. }) if !is_finished && assembler.has_begun() => {
-                assembler.cut(format!("line {line} is unfinished and was cut"));
-            }
-            Err(ReadError::Line { line, column, reason }) => {
-                assembler.reject(line, column, &reason)?;
-            }
-            other => other?,
+        self.has_operations = true;
+        let entry = operation(&mut self.parts, &found, number, to.values())?;
+        to.add(&entry)
+    }
+
+    fn take(
+        &mut self,
+        parsed: &mut Entries,
+        source: &mut Source<'_>,
+        to: &mut Assembler,
+    ) -> Result<(), ReadError> {
+        let first = source.line();
+        let added = parsed.add_to(to, source)?;
+        to.notes.other_lines += source.line() - first - added;
+        self.has_operations |= added > 0;
+        Ok(())
+    }
+}
+
+/// Parses the operations at the start of a block.
+pub(super) fn parse_block(Block { bytes, length, entries }: &mut Block) {
+    let (mut parts, mut extent) = (Forms::new(Source::empty(), Lexer::Edn), Extent::default());
+    for line in bytes[..*length].split_inclusive(|byte| *byte == b'\n') {
+        let length = extent.length + line.len() as u32;
+        extent = Extent { length, lines: extent.lines + 1, line_began: length };
+        let Some(found) = line.strip_suffix(b"\n").and_then(find_operation) else { continue };
+        // Ids order the members of sets and maps, and those of a block are not final.
+        if found.rest.contains(&b'{') && !is_keyword(found.process) {
+            return;
         }
-    }
-    Ok(())
-}
-
-/// Reads a line without its line feed. Returns true if there was a line feed, false if the file
-/// ends without one, and `None` at the end of the file. A line that is too long is an error, and
-/// its rest stays unread.
-fn take_line(source: &mut Source<'_>, line: &mut Vec<u8>) -> Result<Option<bool>, ReadFailure> {
-    line.clear();
-    if source.peek()?.is_none() {
-        return Ok(None);
-    }
-    source.mark();
-    source.take_while(Some(line), |byte| byte != b'\n')?;
-    let is_finished = source.peek()?.is_some();
-    if is_finished {
-        source.bump();
-    }
-    Ok(Some(is_finished))
-}
-
-/// Skips the rest of a line that was too long.
-fn skip_line(source: &mut Source<'_>) -> Result<(), ReadError> {
-    match source.skip_line() {
-        Err(ReadFailure::Io(error)) => Err(explain(error)),
-        Ok(()) | Err(ReadFailure::Ended | ReadFailure::Bad(..)) => Ok(()),
+        match operation(&mut parts, &found, u64::from(extent.lines) - 1, &mut entries.values) {
+            Ok(entry) if entry.invalid.is_none() => {
+                entries.all.push((entry, std::mem::take(&mut extent)));
+            }
+            _ => return,
+        }
     }
 }
 

@@ -37,6 +37,7 @@ mod indexes;
 mod json;
 mod keys;
 mod lexer;
+mod lines;
 mod log;
 mod nemesis;
 mod nemesis_action;

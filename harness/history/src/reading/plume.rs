@@ -3,21 +3,25 @@
 //! Each line is one step: `r(key,value,session,transaction)` or `w(…)`. The value 0 is the initial
 //! value of every key, and the transaction -1 stands for all aborted ones.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 
+use foldhash::fast::FixedState;
+
+use super::ahead::Block;
 use super::assemble::Assembler;
-use super::entry::{Entry, Kind, ProcessField};
+use super::direct::{Entries, Layout};
 use super::indexes::Indexes;
-use super::log::each_line;
+use super::lines::{LineReader, each_line};
 use super::source::Source;
+use super::usual_step::leading_digits;
 use super::{PartJudge, ReadError};
-use crate::{EventKind, Function, ValueId};
+use crate::{EventKind, ValueId};
 
 const ABORTED: i64 = -1;
 
 /// One line of the file.
 #[derive(Clone, Copy)]
-struct Step {
+pub(super) struct Step {
     is_write: bool,
     key: i64,
     value: i64,
@@ -46,6 +50,36 @@ fn step(line: &[u8]) -> Option<Step> {
     numbers.next().is_none().then_some(step)
 }
 
+/// Reads a line without spaces whose numbers have at most eight digits, and returns its length.
+#[inline(always)]
+fn usual_line(bytes: &[u8; 48]) -> Option<(Step, u32)> {
+    let (mut at, is_write) = (2, bytes[0] == b'w');
+    let mut is_usual = (is_write | (bytes[0] == b'r')) & (bytes[1] == b'(');
+    let mut numbers = [0; 4];
+    for (number, separator) in numbers.iter_mut().zip(*b",,,)") {
+        let (value, length) = leading_digits(u64::from_le_bytes(*bytes[at..].first_chunk()?));
+        is_usual &= (length > 0) & (bytes[at + length] == separator);
+        (*number, at) = (i64::from(value), at + length + 1);
+    }
+    let [key, value, session, transaction] = numbers;
+    let step = Step { is_write, key, value, session, transaction };
+    (is_usual & (bytes[at] == b'\n')).then_some((step, at as u32 + 1))
+}
+
+/// Parses the steps at the start of a block.
+pub(super) fn parse_block(Block { bytes, length, entries }: &mut Block) {
+    let any_line = |rest: &[u8]| {
+        let end = rest.iter().position(|byte| *byte == b'\n')?;
+        Some((step(&rest[..end])?, end as u32 + 1))
+    };
+    entries.steps.clear();
+    let mut rest = &bytes[..*length];
+    while let Some(line) = rest.first_chunk().and_then(usual_line).or_else(|| any_line(rest)) {
+        entries.steps.push(line);
+        rest = &rest[line.1 as usize..];
+    }
+}
+
 /// Reads all transactions. The lines of different sessions may alternate.
 pub(super) fn read_plume(
     source: &mut Source<'_>,
@@ -53,61 +87,114 @@ pub(super) fn read_plume(
     judge: &mut Option<&mut dyn PartJudge>,
 ) -> Result<(), ReadError> {
     assembler.notes.is_plume = true;
-    let (mut open, mut begun) = (BTreeMap::<i64, Transaction>::new(), Indexes::default());
-    each_line(source, assembler, judge, |text, line, assembler| {
-        let refuse = |reason: String| Err(ReadError::Line { line, column: None, reason });
-        let Some(step) = step(text) else {
-            let wanted = "r(key,value,session,transaction) or w(…), with whole numbers";
-            let is_empty = text.trim_ascii().is_empty();
-            return if is_empty { Ok(()) } else { refuse(format!("expected {wanted}")) };
-        };
-        if step.transaction == ABORTED {
-            return add(&mut Transaction { line, steps: vec![step] }, assembler);
+    let mut plume = Plume::default();
+    each_line(source, assembler, judge, &mut plume)?;
+    let mut last: Vec<Transaction> = plume.open.into_values().collect();
+    last.sort_by_key(|transaction| transaction.line);
+    last.iter_mut().try_for_each(|transaction| add(transaction, &mut plume.ids, assembler))
+}
+
+#[derive(Default)]
+struct Plume {
+    /// Last transaction of each session.
+    open: HashMap<i64, Transaction, FixedState>,
+    begun: Indexes,
+    /// Reused memory.
+    ids: Vec<ValueId>,
+}
+
+impl LineReader for Plume {
+    const LAYOUT: Layout = Layout::Plume;
+
+    fn read(&mut self, text: &[u8], line: u64, to: &mut Assembler) -> Result<(), ReadError> {
+        match step(text) {
+            Some(step) => self.push(step, line, to),
+            None if text.trim_ascii().is_empty() => Ok(()),
+            None => {
+                let wanted = "r(key,value,session,transaction) or w(…), with whole numbers";
+                Err(ReadError::Line { line, column: None, reason: format!("expected {wanted}") })
+            }
         }
-        let current = open.entry(step.session).or_default();
+    }
+
+    fn take(
+        &mut self,
+        parsed: &mut Entries,
+        source: &mut Source<'_>,
+        to: &mut Assembler,
+    ) -> Result<(), ReadError> {
+        let (mut length, mut lines) = (0, 0);
+        for &(step, bytes) in &parsed.steps {
+            match self.push(step, source.line() + lines, to) {
+                Err(ReadError::Line { line, column, reason }) => {
+                    to.reject(line, column, &reason)?
+                }
+                other => other?,
+            }
+            (length, lines) = (length + bytes as usize, lines + 1);
+            if to.is_part_full() {
+                break;
+            }
+        }
+        if lines > 0 {
+            source.consume_entry(length, lines, length);
+        }
+        Ok(())
+    }
+}
+
+impl Plume {
+    #[inline(always)]
+    fn push(&mut self, step: Step, line: u64, to: &mut Assembler) -> Result<(), ReadError> {
+        if step.transaction == ABORTED {
+            return add(&mut Transaction { line, steps: vec![step] }, &mut self.ids, to);
+        }
+        // Most sessions are known, and `get_mut` is faster than `entry`.
+        let current = match self.open.get_mut(&step.session) {
+            Some(current) => current,
+            None => self.open.entry(step.session).or_default(),
+        };
         if current.steps.first().is_none_or(|first| first.transaction != step.transaction) {
-            if !begun.add(step.transaction) {
+            if !self.begun.add(step.transaction) {
                 let number = step.transaction;
-                return refuse(format!(
+                let reason = format!(
                     "transaction {number} began in another session, or before another one of this \
                      session; give each transaction a number of its own"
-                ));
+                );
+                return Err(ReadError::Line { line, column: None, reason });
             }
-            add(current, assembler)?;
+            add(current, &mut self.ids, to)?;
             current.line = line;
         }
         current.steps.push(step);
         Ok(())
-    })?;
-    let mut last: Vec<Transaction> = open.into_values().collect();
-    last.sort_by_key(|transaction| transaction.line);
-    last.iter_mut().try_for_each(|transaction| add(transaction, assembler))
+    }
 }
 
 /// Moves the steps of a transaction into the history.
-fn add(transaction: &mut Transaction, assembler: &mut Assembler) -> Result<(), ReadError> {
-    let Transaction { line, steps } = transaction;
-    let steps = steps.drain(..);
-    let writes_initial = |step: &Step| step.is_write && step.value == 0;
+fn add(
+    Transaction { line, steps }: &mut Transaction,
+    ids: &mut Vec<ValueId>,
+    assembler: &mut Assembler,
+) -> Result<(), ReadError> {
+    let Some(&first) = steps.first() else { return Ok(()) };
+    let (is_plain, values) = (assembler.has_plain_steps, assembler.values());
+    let (names, mut initial_writes) = ([0, 1].map(|name| values.intern_step_name(name)), 0);
+    ids.clear();
+    for step in steps.drain(..) {
+        initial_writes += usize::from(step.is_write & (step.value == 0));
+        let value = if step.value == 0 { ValueId::NIL } else { values.intern_int(step.value) };
+        let step = [names[usize::from(step.is_write)], values.intern_int(step.key), value];
+        ids.push(if is_plain { values.add_new_step(step) } else { values.intern_list(&step) });
+    }
     // Some files begin with a transaction that writes the initial values.
-    let (Some(first), false) =
-        (steps.as_slice().first(), steps.as_slice().iter().all(writes_initial))
-    else {
+    if initial_writes == ids.len() {
         return Ok(());
-    };
-    if steps.as_slice().iter().any(writes_initial) {
+    } else if initial_writes > 0 {
         let reason = "this transaction writes 0, the initial value; write other values";
         return assembler.reject(*line, None, &reason);
     }
     let kind = if first.transaction == ABORTED { EventKind::Fail } else { EventKind::Ok };
-    let (process, values) = (ProcessField::Number(first.session), assembler.values());
-    let names = [values.intern_text("r"), values.intern_text("w")];
-    let intern = |step: Step| {
-        let value = if step.value == 0 { ValueId::NIL } else { values.intern_int(step.value) };
-        let key = values.intern_int(step.key);
-        values.intern_list(&[names[usize::from(step.is_write)], key, value])
-    };
-    let steps: Vec<ValueId> = steps.map(intern).collect();
-    let (function, value) = (Some(Function::Txn), Some(values.intern_list(&steps)));
-    assembler.add(&Entry { process, kind: Kind::Known(kind), function, value, ..Entry::new(*line) })
+    let steps = values.add_steps(ids);
+    assembler.add_transaction(*line, first.session, kind, steps)
 }

@@ -111,6 +111,17 @@ pub(super) fn read_as(
     read_by(from, options, Way { format, readers, ..Way::USUAL })
 }
 
+/// As [`read_literally`], with these readers.
+#[cfg(test)]
+pub(super) fn read_literally_by(
+    readers: Readers,
+    mut from: &[u8],
+    options: &ReadOptions,
+) -> Result<Parsed, ReadError> {
+    let way = Way { readers, invocations: Invocations::Optional, ..Way::USUAL };
+    assemble((&mut from, &|| false), options, way)
+}
+
 /// Reads a history, and gives the values of another tool their likelier meaning.
 fn read_by(mut from: impl Read, options: &ReadOptions, way: Way<'_>) -> Result<Parsed, ReadError> {
     let mut parsed = assemble((&mut from, &|| false), options, way)?;
@@ -189,19 +200,24 @@ fn assemble(
             }
         },
     };
+    let is_plume = is_plume(begins);
     let mut assembler = Assembler::new(*options, Notes::new(format, unpacking.packing));
     assembler.invocations = invocations;
     assembler.part_end = judge.as_ref().map_or(usize::MAX, |judge| judge.first_length());
     assembler.has_plain_steps =
         !options.keyed && judge.as_ref().is_some_and(|it| it.judges_isolation());
     assembler.history.test.own.object = has_own_object && format != Format::Log;
+    #[cfg(test)]
+    if let Readers::Divided(division) = readers {
+        source.division = Some(division);
+    }
     match format {
         Format::JsonLines | Format::JsonArray => {
             let lexer = Lexer::Json(JsonState::new(has_lines && format == Format::JsonLines));
             read_forms(&mut source, lexer, readers, &mut assembler, &mut judge)?;
         }
         Format::Edn => read_forms(&mut source, Lexer::Edn, readers, &mut assembler, &mut judge)?,
-        Format::Log if is_plume(begins) => read_plume(&mut source, &mut assembler, &mut judge)?,
+        Format::Log if is_plume => read_plume(&mut source, &mut assembler, &mut judge)?,
         Format::Log => read_log(&mut source, &mut assembler, &mut judge)?,
     }
     if source.zeros() > 0 {

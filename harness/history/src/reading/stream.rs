@@ -69,10 +69,6 @@ pub(super) fn read_forms<'a>(
     let mut forms = Forms::new(std::mem::replace(source, Source::empty()), lexer);
     let mut progress = Progress { place: StreamPosition::Start, is_first: true };
     let mut members = Vec::new();
-    #[cfg(test)]
-    if let Readers::Divided(division) = readers {
-        forms.source.division = Some(division);
-    }
     let result = loop {
         let is_between = !progress.is_first && progress.place != StreamPosition::After;
         forms.has_own_object = assembler.history.has_own_object();

@@ -33,7 +33,6 @@ pub(super) fn usual_step<const JSON: bool>(
 /// the next byte, which the caller must check.
 #[inline(always)]
 fn member<const JSON: bool>(bytes: &Window, at: usize) -> Option<(ValueId, usize)> {
-    const EACH_BYTE: u64 = u64::MAX / 255;
     if bytes[at] != if JSON { b',' } else { b' ' } {
         return None;
     }
@@ -41,18 +40,24 @@ fn member<const JSON: bool>(bytes: &Window, at: usize) -> Option<(ValueId, usize
     let text = u64::from_le_bytes(*bytes[at..].first_chunk()?);
     let (nil, nil_length) = if JSON { (*b"null", 4) } else { (*b"nil\0", 3) };
     let is_nil = text & ((1 << (8 * nil_length)) - 1) == u64::from(u32::from_le_bytes(nil));
-    // Finds the end of the digits and their value with arithmetic on all eight bytes at once.
-    let word = text ^ (EACH_BYTE * 0x30);
-    let others = (word | word.wrapping_add(EACH_BYTE * 0x76)) & (EACH_BYTE * 0x80);
-    let length = others.trailing_zeros() / 8;
-    let has_leading_zero = (length > 1) & (word as u8 == 0);
+    let (number, length) = leading_digits(text);
+    let has_leading_zero = (length > 1) & (text as u8 == b'0');
     if has_leading_zero | ((length == 0) & !is_nil) {
         return None;
     }
+    let number = (ValueId::small(number)?, at + length);
+    Some(select_unpredictable(is_nil, (ValueId::NIL, at + nil_length), number))
+}
+
+/// Value and number of the digits at the start of eight bytes, by arithmetic on all at once.
+#[inline(always)]
+pub(super) const fn leading_digits(text: u64) -> (u32, usize) {
+    const EACH_BYTE: u64 = u64::MAX / 255;
+    let word = text ^ (EACH_BYTE * 0x30);
+    let others = (word | word.wrapping_add(EACH_BYTE * 0x76)) & (EACH_BYTE * 0x80);
+    let length = others.trailing_zeros() / 8;
     let digits = word.wrapping_shl(64 - 8 * length);
     let pairs = digits.wrapping_mul(10).wrapping_add(digits >> 8) & 0x00ff_00ff_00ff_00ff;
     let fours = pairs.wrapping_mul(100).wrapping_add(pairs >> 16) & 0x0000_ffff_0000_ffff;
-    let number = (fours & 0xffff) * 10_000 + (fours >> 32 & 0xffff);
-    let number = (ValueId::small(number as u32)?, at + length as usize);
-    Some(select_unpredictable(is_nil, (ValueId::NIL, at + nil_length), number))
+    (((fours & 0xffff) * 10_000 + (fours >> 32 & 0xffff)) as u32, length as usize)
 }

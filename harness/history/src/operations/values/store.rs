@@ -89,6 +89,17 @@ impl Store {
         ValueId(ValueId::STEP | *recent)
     }
 
+    /// Adds a plain step.
+    #[inline(always)]
+    pub(super) fn push_new_step(&mut self, step: [ValueId; 3]) -> ValueId {
+        let position = self.steps.len();
+        self.steps.push(step);
+        if position.is_multiple_of(PAGE_LENGTH) {
+            self.fit_to_steps();
+        }
+        ValueId(ValueId::STEP | position as u32)
+    }
+
     /// Adds the plain steps of another table, with other ids of their names.
     pub(super) fn extend_steps(&mut self, other: &Store, name: impl Fn(ValueId) -> ValueId) {
         self.steps.extend(other.steps.iter().map(|&[it, key, value]| [name(it), key, value]));

@@ -3,7 +3,7 @@
 use super::{Assembler, Client, Invocations};
 use crate::reading::ReadError;
 use crate::reading::completion::{echoed, repeats_its_argument};
-use crate::reading::entry::{Entry, Kind};
+use crate::reading::entry::{Entry, Kind, ProcessField};
 use crate::reading::steps::asked;
 use crate::{Event, EventKind, Function, HistoryError, Nanos, ProcessId, ValueId};
 
@@ -218,6 +218,35 @@ impl Assembler {
             Some(_) => self.complete(Client { current, ..client }, time, kind, entry),
             None => Ok(()),
         }
+    }
+
+    /// Adds a transaction that ended `ok` or `fail`, in a file that has nothing else.
+    #[inline]
+    pub(in crate::reading) fn add_transaction(
+        &mut self,
+        line: u64,
+        process: i64,
+        kind: EventKind,
+        value: ValueId,
+    ) -> Result<(), ReadError> {
+        let function = Function::Txn;
+        let entry = Entry {
+            process: ProcessField::Number(process),
+            kind: Kind::Known(kind),
+            function: Some(function),
+            value: Some(value),
+            ..Entry::new(line)
+        };
+        if !(self.has_plain_steps && self.notes.has_only_completions) {
+            return self.add(&entry);
+        }
+        let Some(process) = self.client(&entry)? else { return Ok(()) };
+        self.notes.indexes_missing += 1;
+        let (time, key, error) = (self.time(&entry), ValueId::NIL, ValueId::NIL);
+        let event = Event { time, process, node: None, kind, function, key, value, error };
+        // The checker of isolation levels ignores the values of reads in an invocation.
+        self.push(line, Event { kind: EventKind::Invoke, ..event })?;
+        self.push(line, event)
     }
 
     /// Reports the first completion of a file whose later operations have invocations.
