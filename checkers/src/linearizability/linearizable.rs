@@ -47,6 +47,9 @@ const ROUND_FACTORS: [u64; 5] = [1, 3, 9, 100, 2_000];
 /// the threads takes as long as a smaller round.
 const PARALLEL_STATES_MIN: u64 = 20_000;
 
+/// The same number after the first round. The keys that are left use most of their states.
+const LATER_PARALLEL_STATES_MIN: u64 = 5_000;
+
 /// Judges whether every key behaves like one atomic copy (Herlihy and Wing 1990).
 ///
 /// Keys are judged independently of each other, on up to eight threads; those that need a long
@@ -222,7 +225,8 @@ impl Judge<'_> {
                 judged[at].get_or_init(|| self.key(*key, members, &budget)).1.is_some()
             };
             let total = states.iter().fold(0, |sum, states| states.saturating_add(sum));
-            if open.len() > 1 && total >= PARALLEL_STATES_MIN {
+            let least = if factor > 1 { LATER_PARALLEL_STATES_MIN } else { PARALLEL_STATES_MIN };
+            if open.len() > 1 && total >= least {
                 in_parallel(sizes, &|at| _ = judge(at));
             } else {
                 // The first round visits every key, so that easy keys are always judged.
