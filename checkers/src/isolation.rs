@@ -23,6 +23,7 @@ mod cycle;
 mod cycle_classes;
 mod decide;
 mod dependencies;
+mod excerpt;
 mod execution;
 mod explanation;
 mod finding;
@@ -34,6 +35,7 @@ mod inference;
 mod level;
 mod levels;
 mod order_search;
+mod pasts;
 mod predicates;
 mod proof;
 mod reads;
@@ -64,7 +66,7 @@ use transactions::Datatype;
 /// a violation there is one finding for each anomaly, beginning with that of the weakest level.
 ///
 /// Time and memory are linear in the history, including the lengths of the lists that were read,
-/// with these exceptions. *Causal* takes time proportional to steps × processes. For
+/// with these exceptions. *Causal* takes up to steps × processes. For
 /// *prefix* and the levels that forbid lost updates, the order of writes that no read reveals is
 /// searched for, which is NP-complete; if [`Budget::states`] for each key are not enough, the
 /// verdict is *unknown*.

@@ -100,7 +100,11 @@ fn add_hidden_write(
     cycles: &mut Cycles,
     meter: &Meter<'_>,
 ) -> Result<(), Obstacle> {
+    let is_hidden_write = |proof: &Proof| {
+        !proof.choices.is_empty() || proof.cycle.iter().any(|it| it.reason.kind() == "rw")
+    };
     if !asked.base.has_visibility()
+        || cycles.found.iter().any(|(level, proof)| *level == asked && is_hidden_write(proof))
         || cycles.free.contains(&asked)
         || cycles.has(Class::Single.name(Order::None))
     {
@@ -108,8 +112,8 @@ fn add_hidden_write(
     }
     let dependencies = Dependencies::new(analysis, asked);
     let order = graph_of(&dependencies, &|take| dependencies.each(take)).order_by(&|it| it);
-    if let Err(mut proof) = visibility::sort(&dependencies, order, meter)?
-        && (!proof.choices.is_empty() || proof.cycle.iter().any(|it| it.reason.kind() == "rw"))
+    if let Err(mut proof) = visibility::sort(&dependencies, &order, meter)?
+        && is_hidden_write(&proof)
     {
         analysis.simplify(&mut proof.cycle);
         cycles.found.push((asked, proof));

@@ -33,6 +33,8 @@ pub(super) struct Analysis<'a> {
     pub reads: Reads,
     /// Versions with chains of updates, and without them.
     versions: [OnceCell<Versions>; 2],
+    /// Result at read committed with each [`Order`](super::level::Order).
+    orders: [OnceCell<Sorted>; 3],
     pub inference: Inference,
     pub facts: Vec<Fact>,
 }
@@ -61,6 +63,20 @@ pub(super) struct Meter<'a> {
     passed: Cell<u64>,
 }
 
+/// State of a [`Meter`] that threads can share.
+#[derive(Clone, Copy)]
+pub(super) struct Limits<'a> {
+    budget: &'a Budget<'a>,
+    bytes: u64,
+}
+
+impl<'a> Limits<'a> {
+    /// Meter for one share of the work. The meter of the check must count what the share keeps.
+    pub(super) fn meter(self) -> Meter<'a> {
+        Meter { bytes: Cell::new(self.bytes), ..Meter::new(self.budget) }
+    }
+}
+
 impl<'a> Meter<'a> {
     pub(super) const fn new(budget: &'a Budget<'a>) -> Meter<'a> {
         let states_max = Cell::new(budget.states);
@@ -71,6 +87,14 @@ impl<'a> Meter<'a> {
             bytes: Cell::new(0),
             passed: Cell::new(0),
         }
+    }
+
+    pub(super) const fn limits(&self) -> Limits<'a> {
+        Limits { budget: self.budget, bytes: self.bytes.get() }
+    }
+
+    pub(super) const fn free_bytes(&self) -> u64 {
+        self.budget.bytes.saturating_sub(self.bytes.get())
     }
 
     /// Counts memory that the check is about to use.
@@ -143,9 +167,9 @@ impl<'a> Analysis<'a> {
         meter.poll()?;
         let mut reads = Reads::of(&all).map_err(Obstacle::Malformed)?;
         let facts = inference::facts(&all, &mut reads, checker.inference, meter)?;
-        let versions = Default::default();
+        let (versions, orders) = Default::default();
         meter.states_max.set(meter.states_max.get().saturating_mul(all.keys.len().max(1) as u64));
-        Ok(Analysis { all, reads, versions, inference: checker.inference, facts })
+        Ok(Analysis { all, reads, versions, orders, inference: checker.inference, facts })
     }
 
     /// Versions of all keys, in the order that reads reveal under these rules.
@@ -236,54 +260,35 @@ pub(super) fn graph_of(dependencies: &Dependencies<'_>, edges: Edges<'_>) -> Gra
     Graph::new(dependencies.vertices(), &pairs)
 }
 
-/// Graph with the same order and the same cycles as that of all `edges`. Most edges lead to a
-/// higher vertex. Such an edge matters only within a *knot*: a range of vertices that edges to
-/// lower vertices hold together.
-pub(super) fn graph_of_knots(dependencies: &Dependencies<'_>, edges: Edges<'_>) -> Graph {
-    // For each vertex, the highest one with an edge to it; later the end of its knot.
-    let mut ends: Vec<u32> = (0..dependencies.vertices() as u32).collect();
-    let mut has_knots = false;
-    edges(&mut |hop| {
-        if hop.from > hop.to {
-            has_knots = true;
-            ends[hop.to as usize] = hop.from.max(ends[hop.to as usize]);
-        }
-    });
-    let mut pairs = Vec::new();
-    if has_knots {
-        let mut first = 0;
-        while first < ends.len() {
-            let (mut last, mut at) = (first, first);
-            while at <= last {
-                (last, at) = (last.max(ends[at] as usize), at + 1);
-            }
-            ends[first..=last].fill(last as u32);
-            first = last + 1;
-        }
-        edges(&mut |hop| {
-            if hop.to <= ends[hop.from as usize] {
-                pairs.push((hop.from, hop.to));
-            }
-        });
-    }
-    Graph::new(ends.len(), &pairs)
-}
-
 fn sort_level(dependencies: &Dependencies<'_>, meter: &Meter<'_>) -> Result<Sorted, Obstacle> {
-    let (level, edges): (_, Edges<'_>) = (dependencies.level, &|take| dependencies.each(take));
-    // A search needs all edges.
-    let graph = match level.base.forbids_lost_updates() || level.base.has_rw_edges() {
-        true => graph_of(dependencies, edges),
-        false => graph_of_knots(dependencies, edges),
+    let (Dependencies { analysis, level, .. }, base) = (dependencies, dependencies.level.base);
+    let edges: Edges<'_> = &|take| dependencies.each(take);
+    let sort = |graph: &Graph| {
+        sort(dependencies, graph, edges).map_err(|cycle| Proof { choices: Vec::new(), cycle })
     };
-    let order = match sort(dependencies, &graph, edges) {
-        Ok(order) => order,
-        Err(cycle) => return Ok(Err(Proof { choices: Vec::new(), cycle })),
+    // Read committed and the levels of `visibility` have the same dependencies.
+    let common = || {
+        analysis.orders[level.order as usize].get_or_init(|| sort(&graph_of(dependencies, edges)))
     };
-    match dependencies.level.base {
-        Base::NothingInvented | Base::ReadUncommitted | Base::ReadCommitted => Ok(Ok(order)),
-        base if base.has_visibility() => visibility::sort(dependencies, order, meter),
-        _ => order_search::sort(dependencies, (&graph, order), meter),
+    match base {
+        Base::NothingInvented | Base::ReadUncommitted => Ok(sort(&graph_of(dependencies, edges))),
+        Base::ReadCommitted => Ok(common().clone()),
+        _ if visibility::needs_order(analysis, base) => match common() {
+            Ok(order) => visibility::sort(dependencies, order, meter),
+            cycle => Ok(cycle.clone()),
+        },
+        _ if base.has_visibility() => match visibility::sort(dependencies, &[], meter) {
+            // A cycle of the dependencies alone is the simpler proof.
+            Err(_) | Ok(Err(_)) if common().is_err() => Ok(common().clone()),
+            sorted => sorted,
+        },
+        _ => {
+            let graph = graph_of(dependencies, edges);
+            match sort(&graph) {
+                Ok(order) => order_search::sort(dependencies, (&graph, order), meter),
+                cycle => Ok(cycle),
+            }
+        }
     }
 }
 

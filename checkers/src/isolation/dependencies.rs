@@ -1,10 +1,5 @@
 //! Dependency graph of the transactions at one isolation level.
 
-use std::collections::HashMap;
-
-use foldhash::fast::FixedState;
-use tribunal_history::ProcessId;
-
 use super::decide::Analysis;
 use super::groups::NONE;
 use super::level::{Base, IsolationLevel, Order};
@@ -319,13 +314,7 @@ impl Link {
 
 /// For each committed transaction, the committed one before it in its process, or [`NONE`].
 pub(super) fn process_predecessors(analysis: &Analysis<'_>) -> Vec<u32> {
-    let mut last: HashMap<ProcessId, u32, FixedState> =
-        HashMap::with_hasher(FixedState::with_seed(0x7072_6f63));
-    let before = |txn: u32| match analysis.reads.committed[txn as usize] {
-        true => last.insert(analysis.all.call(txn).process, txn).unwrap_or(NONE),
-        false => NONE,
-    };
-    (0..analysis.all.len()).map(before).collect()
+    analysis.all.predecessors(|txn| analysis.reads.committed[txn as usize])
 }
 
 /// [`Dependencies::moments_of`], and the number of moments.

@@ -9,7 +9,7 @@ use super::level::{Base, Order};
 use super::predicates;
 use super::replay::replay;
 use super::violations::{Violation, Violations};
-use super::{Isolation, IsolationLevel};
+use super::{Isolation, IsolationLevel, visibility};
 use crate::checker::plain_finding;
 use crate::count::{plural, with_thousands};
 use crate::{Budget, Checker};
@@ -147,7 +147,7 @@ pub(super) fn judge(
         };
         // Where few reads are stale, the order of the dependencies alone often has the level. Its
         // replay costs much less than the search for the writes that each read must see.
-        if level.base.has_visibility()
+        if visibility::needs_order(analysis, level.base)
             && let Ok(guess) =
                 analysis.execution(level.with(Base::ReadCommitted, level.order), meter)?
         {

@@ -145,9 +145,10 @@ impl Reads {
     }
 
     /// Whether the step is the last write of a committed transaction to its key.
+    #[inline(always)]
     pub(super) fn is_final_write(&self, all: &Transactions<'_>, step: u32) -> bool {
         let it = all.step(step);
-        it.is_write && self.committed[it.txn as usize] && !self.intermediate.has(step)
+        it.is_write & self.committed[it.txn as usize] & !self.intermediate.has(step)
     }
 }
 

@@ -2,8 +2,10 @@
 //!
 //! The replay applies the writes in the order of the commits, and compares each read with the state
 //! that it is said to have seen. It uses no graph and no result of the search besides the
-//! execution, so a *valid* verdict trusts only this module and the reading of the steps.
+//! execution, so a *valid* verdict trusts only this module, the vector clocks of `pasts`, and the
+//! reading of the steps.
 
+mod causal;
 mod commits;
 mod dependent;
 mod dirty_reads;
@@ -28,7 +30,6 @@ struct Replay<'a> {
     all: &'a Transactions<'a>,
     base: Base,
     execution: &'a Execution<'a>,
-    meter: &'a Meter<'a>,
     /// For each transaction, the number of commits before its own; [`NONE`] if it has none.
     place: Vec<u32>,
     /// Committed writes of each key, in order.
@@ -50,14 +51,15 @@ pub(super) fn replay(
     execution: &Execution<'_>,
     meter: &Meter<'_>,
 ) -> Result<(), Obstacle> {
-    let replay = Replay::of(all, level, execution, meter)?;
-    let mut has_stale_reads = false;
+    let replay = Replay::of(all, level, execution)?;
+    // Transactions with a read that missed an earlier commit.
+    let mut stale = Vec::new();
     if level.base.implies(Base::ReadCommitted) {
         meter.poll()?;
         let logs = Logs::of(&replay);
         let shares = ranges(execution.commits.len(), all.steps.len());
         for share in in_parallel(shares, &|commits| logs.check_commits(commits)) {
-            has_stale_reads |= share.map_err(|flaw| defect(all, flaw))?;
+            stale.extend(share.map_err(|flaw| defect(all, flaw))?);
         }
     } else {
         for key in 0..all.keys.len() as u32 {
@@ -65,26 +67,29 @@ pub(super) fn replay(
             replay.check_dirty_reads(key)?;
         }
     }
+    // In this order their steps follow each other in memory.
+    stale.sort_unstable();
     match level.base {
         Base::NothingInvented => return Ok(()),
         // The remaining rules only say which writes a read must not miss.
-        _ if !has_stale_reads => {}
+        _ if stale.is_empty() => {}
         Base::CursorStability => replay.check_cursors()?,
-        Base::MonotonicAtomicView => replay.check_monotonic()?,
+        Base::MonotonicAtomicView => replay.in_shares(&stale, meter, Replay::check_monotonic)?,
         Base::ReadAtomic => {
-            replay.check_atomic()?;
+            replay.in_shares(&stale, meter, Replay::check_atomic)?;
             if level.needs_process_order() {
-                replay.check_own_writes()?;
+                let processes: Vec<u32> = (0..all.by_process().len() as u32).collect();
+                replay.in_shares(&processes, meter, Replay::check_own_writes)?;
             }
         }
         Base::UpdateAtomic => {
-            replay.check_atomic()?;
-            replay.check_dependencies(false, false)?;
+            replay.in_shares(&stale, meter, Replay::check_atomic)?;
+            replay.check_dependencies(false, false, meter)?;
         }
         Base::ConsistentView | Base::ParallelSnapshot => {
-            replay.check_dependencies(true, level.needs_process_order())?;
+            replay.check_dependencies(true, level.needs_process_order(), meter)?;
         }
-        Base::Causal => replay.check_causal(level.needs_process_order())?,
+        Base::Causal => replay.check_causal(&stale, level.needs_process_order(), meter)?,
         _ => {}
     }
     replay.check_promises(promises)
@@ -107,7 +112,6 @@ impl<'a> Replay<'a> {
         all: &'a Transactions<'a>,
         level: IsolationLevel,
         execution: &'a Execution<'a>,
-        meter: &'a Meter<'a>,
     ) -> Result<Replay<'a>, Obstacle> {
         let (mut place, (mut log, mut length)) = (Ok(Vec::new()), Default::default());
         both(
@@ -116,7 +120,18 @@ impl<'a> Replay<'a> {
             &mut || place = commits::places(all, level, execution),
         );
         let place = place.map_err(|flaw| defect(all, flaw))?;
-        Ok(Replay { all, base: level.base, execution, meter, place, log, length })
+        Ok(Replay { all, base: level.base, execution, place, log, length })
+    }
+
+    /// Divides a check of these transactions or processes between threads.
+    fn in_shares(
+        &self,
+        items: &[u32],
+        meter: &Meter<'_>,
+        check: fn(&Self, &[u32], &Meter<'_>) -> Result<(), Obstacle>,
+    ) -> Result<(), Obstacle> {
+        let (shares, limits) = (ranges(items.len(), self.all.steps.len()), meter.limits());
+        in_parallel(shares, &|it| check(self, &items[it], &limits.meter())).into_iter().collect()
     }
 
     #[inline(always)]

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 /// Number of steps from which work is divided.
-const STEPS_MIN: usize = 1 << 16;
+pub(super) const STEPS_MIN: usize = 1 << 16;
 /// Number of shares of a long history.
 const SHARES: usize = 8;
 

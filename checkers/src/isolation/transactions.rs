@@ -3,8 +3,11 @@
 mod packed;
 mod reading;
 
+use std::collections::HashMap;
 use std::ops::Range;
+use std::sync::OnceLock;
 
+use foldhash::fast::FixedState;
 use tribunal_history::{Call, History, ValueId, Values};
 
 use super::groups::{Groups, NONE};
@@ -67,6 +70,7 @@ pub(super) struct Transactions<'a> {
     pub keys: Vec<ValueId>,
     /// Steps of each key, in order.
     pub by_key: Groups,
+    by_process: OnceLock<Groups>,
     /// Writes with the version or commit time that the system reported for them, in order.
     pub reported: Vec<(u32, i64)>,
     /// Whether the steps were derived from predicate reads, inserts and deletes.
@@ -100,12 +104,38 @@ impl<'a> Transactions<'a> {
             initial: ValueId::NIL,
             starts: (0..=calls.len() as u32).map(start).collect(),
             by_key: Groups::of(keys.len(), &pairs),
+            by_process: OnceLock::new(),
             calls,
             steps: steps.into_iter().map(Packed::of).collect(),
             keys,
             reported: Vec::new(),
             has_predicates: true,
         }
+    }
+
+    /// Transactions of each process, in order.
+    pub(super) fn by_process(&self) -> &Groups {
+        self.by_process.get_or_init(|| {
+            let mut numbers = HashMap::with_hasher(FixedState::with_seed(0x7072_6f63));
+            let number = |call: &Call| {
+                let next = numbers.len() as u32;
+                *numbers.entry(call.process).or_insert(next)
+            };
+            let pairs: Vec<(u32, u32)> = self.calls.iter().map(number).zip(0..).collect();
+            Groups::of(numbers.len(), &pairs)
+        })
+    }
+
+    /// For each committed transaction, the committed one before it in its process, or [`NONE`].
+    pub(super) fn predecessors(&self, is_committed: impl Fn(u32) -> bool) -> Vec<u32> {
+        let (processes, mut before) = (self.by_process(), vec![NONE; self.calls.len()]);
+        for process in 0..processes.len() as u32 {
+            let mut last = NONE;
+            for &txn in processes.get(process).iter().filter(|txn| is_committed(**txn)) {
+                before[txn as usize] = std::mem::replace(&mut last, txn);
+            }
+        }
+        before
     }
 
     /// Number of transactions.
@@ -137,6 +167,22 @@ impl<'a> Transactions<'a> {
     #[inline(always)]
     pub(super) fn steps_of(&self, txn: u32) -> Range<u32> {
         self.starts[txn as usize]..self.starts[txn as usize + 1]
+    }
+
+    /// Replaces `selected` by the wanted steps of a transaction. Reads and writes alternate at
+    /// random, so no branch tells them apart.
+    #[inline(always)]
+    pub(super) fn select_steps(
+        &self,
+        txn: u32,
+        is_wanted: impl Fn(u32) -> bool,
+        selected: &mut Vec<u32>,
+    ) {
+        selected.clear();
+        for step in self.steps_of(txn) {
+            selected.push(step);
+            selected.truncate(selected.len() - usize::from(!is_wanted(step)));
+        }
     }
 
     /// Steps of a transaction on one key, in order. O(log steps).

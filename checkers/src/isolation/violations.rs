@@ -5,9 +5,10 @@
 use super::anomaly::Anomaly;
 use super::cycle_classes;
 use super::decide::{Analysis, Meter, Obstacle};
+use super::excerpt::Excerpt;
 use super::execution::Execution;
 use super::groups::NONE;
-use super::level::IsolationLevel;
+use super::level::{Base, IsolationLevel};
 use super::proof::{Proof, Verifier};
 use super::replay::replay;
 
@@ -118,22 +119,27 @@ impl<'a> Violations<'a> {
         let (mut cycles, mut holding) = (Cycles::default(), Vec::<(_, Execution<'_>)>::new());
         let steps = analysis.all.steps.len() as u64;
         let states = meter.states_max.get().min(OTHER_STATES + OTHER_STATES_PER_STEP * steps);
+        let excerpt = proof.as_ref().and_then(|it| Excerpt::of(analysis, (asked, it), meter));
         let search = |level| {
             meter.states_max.set(meter.states.get() + states);
             meter.bytes.set(shared_bytes);
-            analysis.execution(level, meter)
+            match excerpt.as_ref().and_then(|it| it.refute(level, meter)) {
+                Some(proof) => Ok(Err(proof)),
+                None => analysis.execution(level, meter),
+            }
         };
         let mut of_asked = Some(proof.map_or_else(|| search(asked), |proof| Ok(Err(proof))));
         // Forks and lost updates leave out edges of strong levels that weaker levels still have.
         let reads = &analysis.reads;
         let is_whole = reads.lost.is_empty() && reads.keys.iter().all(|key| key.fork == NONE);
         let may_hide = !(is_whole && matches!(of_asked, Some(Ok(Ok(_)))));
-        // Other levels are listed only if they were asked for.
-        let mut levels = IsolationLevel::ALL.to_vec();
-        if !levels.contains(&asked) {
-            levels.insert(levels.iter().take_while(|it| !it.implies(asked)).count(), asked);
-        }
+        let levels = listed_levels(analysis, asked);
+        let floor = floor(analysis, &levels, &|level| matches!(search(level), Ok(Ok(_))));
         for level in levels {
+            if floor.is_some_and(|floor| floor != level && floor.implies(level)) {
+                cycles.free.push(level);
+                continue;
+            }
             let was_refuted = self.refuted.iter().any(|weaker| level.implies(*weaker));
             let is_direct = analysis.reads.anomalies.forbidden_by(level.base).next().is_some();
             if is_direct && !was_refuted {
@@ -175,4 +181,26 @@ impl<'a> Violations<'a> {
         }
         Ok(cycles)
     }
+}
+
+/// Levels that are judged after a violation. No level implies a later one.
+fn listed_levels(analysis: &Analysis<'_>, asked: IsolationLevel) -> Vec<IsolationLevel> {
+    let mut levels = IsolationLevel::ALL.to_vec();
+    levels.retain(|level| analysis.all.history.has_real_time() || !level.needs_real_time());
+    if !levels.contains(&asked) {
+        levels.insert(levels.iter().take_while(|it| !it.implies(asked)).count(), asked);
+    }
+    levels
+}
+
+/// Strongest form of read committed that holds. Most histories have one, and the weaker levels
+/// then need no search of their own.
+fn floor(
+    analysis: &Analysis<'_>,
+    levels: &[IsolationLevel],
+    has_no_cycle: &dyn Fn(IsolationLevel) -> bool,
+) -> Option<IsolationLevel> {
+    let is_refuted = analysis.reads.anomalies.forbidden_by(Base::ReadCommitted).next().is_some();
+    let mut forms = levels.iter().rev().copied().filter(|it| it.base == Base::ReadCommitted);
+    forms.find(|level| !is_refuted && has_no_cycle(*level))
 }

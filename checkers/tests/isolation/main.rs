@@ -11,6 +11,7 @@ mod oracle;
 mod oracle_report;
 mod predicates;
 mod samples;
+mod sessions;
 mod shares;
 mod store;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Replay;
 use super::visible::FLAW;
-use crate::isolation::decide::Obstacle;
+use crate::isolation::decide::{Meter, Obstacle};
 use crate::isolation::groups::NONE;
 
 impl Replay<'_> {
@@ -26,6 +26,7 @@ impl Replay<'_> {
         &self,
         is_transitive: bool,
         has_process_order: bool,
+        meter: &Meter<'_>,
     ) -> Result<(), Obstacle> {
         let all = self.all;
         let (mut before, mut last) = (vec![NONE; all.calls.len()], BTreeMap::new());
@@ -57,7 +58,7 @@ impl Replay<'_> {
                     let count = if is_transitive { 1 } else { shown };
                     let writers = log[..shown].iter().rev().take(count).map(|it| all.txn(*it));
                     for writer in writers.take_while(|writer| self.place(*writer) >= since) {
-                        self.meter.pass(1)?;
+                        meter.pass(1)?;
                         see(writer);
                     }
                 }
@@ -65,7 +66,7 @@ impl Replay<'_> {
             for (key, seen) in self.reads_of(txn) {
                 let missed = self.log.get(key)[seen..].iter().map(|write| all.txn(*write));
                 for writer in missed.take_while(|writer| self.place(*writer) < self.place(txn)) {
-                    self.meter.pass(1)?;
+                    meter.pass(1)?;
                     self.require(seen_by[writer as usize] != txn, txn, FLAW)?;
                 }
             }

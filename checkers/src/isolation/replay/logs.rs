@@ -70,15 +70,14 @@ impl<'a> Logs<'a> {
     }
 
     /// Replays the transactions at these places of the commits. In this order most steps need only
-    /// the last write to their key. Returns whether a read has missed
-    /// a write that committed before its transaction.
-    pub(super) fn check_commits(&self, places: Range<usize>) -> Result<bool, Flaw> {
-        let (all, mut has_stale_reads) = (self.all, false);
+    /// the last write to their key. Returns those with a read that missed an earlier commit.
+    pub(super) fn check_commits(&self, places: Range<usize>) -> Result<Vec<u32>, Flaw> {
+        let (all, mut stale) = (self.all, Vec::new());
         let nobody = Writer { txn: NONE, count: 0, write: INITIAL - 1, value: ValueId::NIL };
         let mut writers = vec![nobody; all.keys.len()];
         let sees_all_commits = all.datatype == Datatype::Register && !self.base.has_snapshots();
         for &txn in &self.execution.commits[places] {
-            let snapshot = self.execution.snapshots[txn as usize];
+            let (snapshot, mut has_stale_reads) = (self.execution.snapshots[txn as usize], false);
             for number in all.steps_of(txn) {
                 let step = all.step(number);
                 let writer = &mut writers[step.key as usize];
@@ -97,8 +96,9 @@ impl<'a> Logs<'a> {
                     has_stale_reads |= self.check_read(number, end - own..end, snapshot)?;
                 }
             }
+            stale.extend(has_stale_reads.then_some(txn));
         }
-        Ok(has_stale_reads)
+        Ok(stale)
     }
 
     #[inline(always)]

@@ -98,6 +98,7 @@ impl<'a> Transactions<'a> {
             starts,
             keys,
             by_key,
+            by_process: Default::default(),
             reported,
             has_predicates,
         })
