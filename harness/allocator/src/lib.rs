@@ -8,7 +8,7 @@ static HAS_FAILED: AtomicBool = AtomicBool::new(false);
 
 /// Size from which a block gets huge pages. Checks of long histories read such blocks at random,
 /// and spend a quarter of their time on page tables without them.
-const HUGE_BYTES_MIN: usize = 8 << 20;
+const HUGE_BYTES_MIN: usize = 2 << 20;
 
 /// The system's allocator, with two comparisons more.
 struct NotingFailures;
