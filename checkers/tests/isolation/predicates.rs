@@ -1,6 +1,8 @@
 //! Predicate reads, inserts and deletes: a table with weak isolation, and a brute-force oracle that
 //! runs the statements on snapshots.
 
+mod long;
+
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
@@ -224,6 +226,16 @@ fn judged(txns: &[Txn], name: &str) -> Vec<Finding> {
     findings(checker(false, level(name)), &record(&log(txns)))
 }
 
+/// Gives the transactions times that suggest another order.
+fn swap_times(txns: &mut [Txn], random: &mut Random) {
+    for one in 1..txns.len() {
+        let other = random.below(one as u64 + 1) as usize;
+        let [first, second] = [one, other].map(|it| (txns[it].invoked, txns[it].completed));
+        (txns[one].invoked, txns[one].completed) = second;
+        (txns[other].invoked, txns[other].completed) = first;
+    }
+}
+
 /// Lets some writers crash with a further delete, which the table has not applied.
 fn crash_with_deletes(txns: &mut [Txn], random: &mut Random) {
     for txn in txns {
@@ -236,18 +248,55 @@ fn crash_with_deletes(txns: &mut [Txn], random: &mut Random) {
     }
 }
 
-fn compare(count: u64) {
-    let mut counts = [[0; 2]; LEVELS.len()];
-    for number in 0..count {
-        let random = &mut Seed(number).random();
-        let isolation = [Isolation::Statements, Isolation::Snapshots][number as usize % 2];
-        let mut txns = run(isolation, (random.between(2, 5) as usize, 9), random);
-        if number % 4 >= 2 {
-            crash_with_deletes(&mut txns, random);
+/// A few transactions of a weak table.
+fn of_weak_table(number: u64) -> Vec<Txn> {
+    let random = &mut Seed(number).random();
+    let isolation = [Isolation::Statements, Isolation::Snapshots][number as usize % 2];
+    let mut txns = run(isolation, (random.between(2, 5) as usize, 9), random);
+    if number % 4 >= 2 {
+        crash_with_deletes(&mut txns, random);
+    }
+    // A result loses a row.
+    let chosen = random.below(2 * txns.len() as u64) as usize;
+    txns.get_mut(chosen).and_then(|txn| txn.results.iter_mut().find_map(Vec::pop));
+    txns
+}
+
+/// Transactions that read the even values of an old table, or of two, and then write. A missing
+/// row has many explanations, and the times say little about them.
+fn with_many_choices(number: u64) -> Vec<Txn> {
+    let random = &mut Seed(number).random();
+    let (mut txns, mut tables) = (Vec::new(), vec![Table::new()]);
+    for place in 0..6_usize {
+        let mut old = || &tables[place.saturating_sub(random.below(5) as usize / 3)];
+        let snapshot: Table =
+            old().range(..1).chain(old().range(1..)).map(|(k, v)| (*k, *v)).collect();
+        let mut statements = vec![Statement::Select(0, 3, true)];
+        for key in 0..3 {
+            match random.below(8) {
+                0..3 => statements.push(Statement::Write(key, 2 * place as u64 + random.below(2))),
+                3 => statements.push(Statement::Delete(key)),
+                _ => {}
+            }
         }
-        // A result loses a row.
-        let chosen = random.below(2 * txns.len() as u64) as usize;
-        txns.get_mut(chosen).and_then(|txn| txn.results.iter_mut().find_map(Vec::pop));
+        let mut changes = Changes::new();
+        let results = statements.iter().map(|it| execute(*it, &snapshot, &mut changes)).collect();
+        tables.push(applied(&tables[place], &changes));
+        let end = if place as u64 == number % 12 { End::Info } else { End::Ok };
+        let (invoked, completed) = (2 * place, 2 * (place + random.below(5) as usize) + 1);
+        txns.push(Txn { statements, results, end, invoked, completed });
+    }
+    if random.chance(1, 2) {
+        swap_times(&mut txns, random);
+    }
+    txns
+}
+
+/// Returns the number of violations that depend on a choice of versions.
+fn compare(title: &str, count: u64, history: fn(u64) -> Vec<Txn>) -> u64 {
+    let (mut counts, mut with_cases) = ([[0; 2]; LEVELS.len()], 0);
+    for number in 0..count {
+        let txns = history(number);
         for ((name, rules), counts) in LEVELS.into_iter().zip(&mut counts) {
             let is_legal = extends(&mut Vec::new(), &txns.iter().collect::<Vec<_>>(), rules);
             let expected = match is_legal {
@@ -257,25 +306,38 @@ fn compare(count: u64) {
             };
             let found = &judged(&txns, name)[0];
             assert_eq!(found.verdict, expected, "{name}, {number}: {found:#?}\n{}", log(&txns));
+            with_cases += u64::from(has_cases(found));
             counts[0] += u64::from(expected == Verdict::Valid);
             counts[1] += u64::from(expected == Verdict::Invalid);
         }
     }
     for ((name, _), [valid, invalid]) in LEVELS.into_iter().zip(counts) {
-        report_counts(&format!("predicates, {name}"), count, valid, invalid);
+        report_counts(&format!("{title}, {name}"), count, valid, invalid);
         assert!(valid > count / 4 && invalid > count / 50, "{name}: {valid} and {invalid}");
     }
+    with_cases
+}
+
+fn has_cases(finding: &Finding) -> bool {
+    finding.details.iter().any(|line| line.contains("cases has a violation"))
 }
 
 #[test]
 fn predicates_agree_with_the_oracle() {
-    compare(2_000);
+    compare("predicates", 2_000, of_weak_table);
+}
+
+#[test]
+fn choices_of_versions_agree_with_the_oracle() {
+    let with_cases = compare("choices of versions", 100, with_many_choices);
+    assert!(with_cases > 25, "{with_cases}");
 }
 
 #[test]
 #[ignore = "takes minutes; see scripts/measure/oracles"]
 fn many_predicates_agree_with_the_oracle() {
-    compare(300_000);
+    compare("predicates", 300_000, of_weak_table);
+    compare("choices of versions", 10_000, with_many_choices);
 }
 
 #[test]
