@@ -192,9 +192,12 @@ impl<'a> Traits<'a> {
         let is_declared = self.identities == other.identities
             && self.identities.iter().any(Option::is_some)
             || self.configured.is_some() && self.configured == other.configured;
+        let replicate = [a, b].iter().all(|it| it.setting("replication mode").is_some());
         self.has_image_of(other)
             && runs_same
-            && (self.tiers == other.tiers || self.is_voter.and(other.is_voter) == Some(true))
+            && (self.tiers == other.tiers
+                || replicate
+                || self.is_voter.and(other.is_voter) == Some(true))
             && (is_declared || has_single && (a.mentions(b) || b.mentions(a)))
     }
 }

@@ -192,7 +192,14 @@ impl<'a> Service<'a> {
             .any(|text| {
                 FORMING_COMMANDS.iter().any(|it| text.contains(it) && !is_switched_off(it, text))
             });
+        // No file of MySQL can name a primary, whatever hosts it mentions.
+        let is_plain_mysql = has_word(&survey.image, "mysql mariadb")
+            && members.iter().map(|it| it.survey).all(|it| {
+                it.setting("master host").is_none()
+                    && ![&it.settings, &it.mounted].iter().any(|text| text.contains("gcomm:"))
+            });
         let needs_command = has_word(&survey.image, "cockroach vault")
+            || is_plain_mysql
             || [&survey.settings, &survey.mounted]
                 .iter()
                 .any(|it| is_switched_off("start_on_boot", &it.replace('-', "_")))

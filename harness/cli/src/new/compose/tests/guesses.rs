@@ -136,3 +136,24 @@ fn clients_and_what_only_dashboards_need_are_left_out() {
     let parts = ["producer: left out", "view: left out", "pg: left out", "topics: a job"];
     assert_has(&project(services).text(), &parts);
 }
+
+#[test]
+fn a_replica_named_backup_belongs_to_its_primary() {
+    let yaml = "services:
+  db-main: {image: mariadb, environment: [DB_REPLICATION_MODE=master]}
+  db-backup: {image: mariadb, environment: [DB_REPLICATION_MODE=slave, DB_MASTER_HOST=db-main]}";
+    let text = Project::new(yaml, &[]).text();
+    assert_eq!(text.matches("part-of = \"db\"").count(), 2, "{text}");
+    assert!(!text.contains("add a [[step]]"), "{text}");
+}
+
+#[test]
+fn plain_mysql_needs_a_step_although_a_file_names_a_host() {
+    let yaml = "services:
+  master: {image: mysql}
+  slave: {image: mysql, volumes: ['./my.cnf:/etc/my.cnf']}";
+    assert_has(
+        &Project::new(yaml, &[("my.cnf", "relay-log = master")]).text(),
+        &["add a [[step]]"],
+    );
+}
