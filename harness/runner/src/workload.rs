@@ -8,6 +8,7 @@ mod generator_program;
 mod json_form;
 pub(crate) mod judges;
 mod model_program;
+pub(crate) mod window;
 
 pub use drawn::Draw;
 

@@ -82,7 +82,7 @@ impl<'a> Scheduler<'a> {
         }
     }
 
-    /// Orders the transactions as well as it can, and passes over the reads that contradict each
+    /// Orders the transactions as well as it can, and skips the reads that contradict each
     /// other. Returns their absences. Only a suggestion, for a level that needs no schedule.
     pub(super) fn approximate(&mut self) -> Result<Vec<usize>, Obstacle> {
         let mut excused = BTreeSet::from_iter(self.timeline.looks.impossible);

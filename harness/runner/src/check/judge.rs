@@ -147,7 +147,7 @@ impl Judge<'_> {
         let (plan, claim) = (&trial.plan, trial.claim.clone());
         let faults = FaultProfile::planned(&plan.schedule.faults);
         let obligations = Judges::default().obligations(plan, claim, &workload, faults);
-        crate::run::memory::window(obligations, self.window.operations, plan, &workload)
+        workload::window::window(obligations, self.window.operations, plan, &workload)
     }
 
     /// Findings, and the name of the workload or model that gave them.

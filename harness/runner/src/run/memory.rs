@@ -1,15 +1,15 @@
 //! Limits of the memory of a live run: which operations it may drop, and when its load must end.
 
 use tribunal_checkers::Budget;
-use tribunal_engine::{MemoryLimits, Obligations, RunFolder, StoreError, Window};
+use tribunal_engine::{MemoryLimits, RunFolder, StoreError, Window};
 use tribunal_history::{
-    FaultFamily, FaultProfile, Function, Object, Plan, Record, Trial, with_thousands,
+    FaultFamily, FaultProfile, Function, Object, Record, Trial, with_thousands,
 };
 use tribunal_systems::Foreign;
-use tribunal_workloads::{GeneratorOptions, KeyDistribution, Workload};
 
 use crate::environment;
 use crate::plan::PreparedTest;
+use crate::workload::window::window;
 
 /// Fraction of the machine's memory for the history. Checks and the page need much more.
 const HISTORY_SHARE: u64 = 8;
@@ -18,9 +18,6 @@ const CHECK_SHARE: u64 = 4;
 /// Memory of a typical operation in the history, and of a typical transaction in its check.
 const OPERATION_BYTES: u64 = 150;
 const TRANSACTION_BYTES: u64 = 450;
-/// Largest number of lists in use at a time, each half as often as the one before, at which the
-/// rarest is finished within a usual window. Until then it keeps all later transactions.
-const EXPONENTIAL_KEYS_MAX: u32 = 12;
 
 /// Memory that the history of a run may use, in bytes.
 pub(super) fn history_bytes() -> Option<u64> {
@@ -81,25 +78,6 @@ fn window_of(prepared: &PreparedTest) -> Option<Window> {
     faults.insert(FaultFamily::Pause);
     let obligations = is_plain.then(|| prepared.obligations(faults))?;
     window(obligations, prepared.window, &prepared.plan, workload)
-}
-
-/// Window of this many operations for a run on registers or lists.
-pub(crate) fn window(
-    obligations: Obligations,
-    operations: u64,
-    plan: &Plan,
-    workload: &Workload,
-) -> Option<Window> {
-    if workload.object != Object::MultiList {
-        return Window::new(obligations, operations, plan.time_limit);
-    }
-    let options = GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options).ok()?;
-    let shape = options.transactions;
-    let keys_finish = plan.mix.is_none()
-        && (shape.distribution != KeyDistribution::Exponential
-            || options.active_keys() <= EXPONENTIAL_KEYS_MAX);
-    Window::of_lists(obligations, operations, plan.time_limit, shape.writes_per_key)
-        .filter(|_| keys_finish)
 }
 
 /// Reads from the run's file what the checkers need of the dropped operations.
