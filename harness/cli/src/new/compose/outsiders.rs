@@ -113,10 +113,11 @@ fn is_client(service: &Survey<'_>, all: &[Survey<'_>]) -> bool {
         is_listed("sh bash", base_name(&it.command))
             || is_listed(CLIENT_WORDS, &last_word(it.name)) && !runs_server
     };
+    let has_task = prepares(service) || prepares_last(service, all) || keeps_waiting(service);
     looks_so(service)
         && !service.publishes()
         && !has_word(&service.image, "consul nomad vault")
-        && !(prepares(service) || prepares_last(service, all) || keeps_waiting(service))
+        && !has_task
         && !all.iter().any(|it| looks_so(it) && needs(it, service) && needs(service, it))
         && all.iter().any(|it| !looks_so(it) && has_siblings(it, all))
 }
