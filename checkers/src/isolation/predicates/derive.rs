@@ -91,12 +91,8 @@ impl<'a> Derived<'a> {
                             let is_listed = place.and_then(|place| is_listed.get_mut(place));
                             let fits = is_listed.is_some_and(|it| !std::mem::replace(it, true))
                                 && predicates[predicate as usize].accepts(&values.get(value));
-                            add(
-                                numbers[&key],
-                                value,
-                                false,
-                                if fits { Origin::Item } else { Origin::StrayRow },
-                            );
+                            let origin = if fits { Origin::Item } else { Origin::StrayRow };
+                            add(numbers[&key], value, false, origin);
                         }
                         for (key, _) in range.zip(is_listed).filter(|(_, is_listed)| !is_listed) {
                             add(key as u32, ValueId::NIL, false, Origin::Absence);
