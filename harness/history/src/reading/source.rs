@@ -157,7 +157,8 @@ impl<'a> Source<'a> {
     /// Position of the next byte.
     pub(super) const fn here(&self) -> FilePosition {
         let offset = self.offset();
-        FilePosition { line: self.line, column: offset - self.line_began + 1, offset }
+        // An entry may end with its line feed, which then has the column 0 of the next line.
+        FilePosition { line: self.line, column: offset + 1 - self.line_began, offset }
     }
 
     /// Marks this position as the start of a token.
