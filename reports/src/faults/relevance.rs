@@ -176,8 +176,7 @@ pub(crate) fn operations_during(fault: &FaultView<'_>, finding: &Finding) -> Vec
 
 fn acts_within(fault: &FaultView<'_>, (from, to): (Nanos, Nanos)) -> bool {
     let Some(began) = fault.began.filter(|began| fault.acts_at(*began)) else { return false };
-    let acts_at_once = matches!(fault.family, FaultFamily::Clock | FaultFamily::Disk);
-    let is_old_enough = began + if acts_at_once { Nanos::ZERO } else { MOMENT } <= to;
+    let is_old_enough = began + if fault.acts_at_once { Nanos::ZERO } else { MOMENT } <= to;
     fault.record.effective != Some(false)
         && is_old_enough
         && fault.ended.is_none_or(|ended| ended >= from)

@@ -62,6 +62,8 @@ pub(crate) struct FaultView<'a> {
     pub(crate) ended: Option<Nanos>,
     /// Whether the fault kills or pauses whole nodes.
     pub(crate) is_outage: bool,
+    /// Whether it can cause a violation at the moment at which it begins.
+    pub(crate) acts_at_once: bool,
     /// Whether it affects only one port of its links.
     pub(crate) has_port: bool,
     /// Targets of an installed outage, each with the time at which it ran again.
@@ -177,7 +179,11 @@ fn view<'a>(
         At::Time(after) => Some(load + after),
         At::After { .. } | At::Mark { .. } => None,
     };
-    let began = record.installed.or(record.begun);
+    let began = match aim.own {
+        // The command of an own fault may have its effect long before it exits.
+        Some(_) => record.begun.or(record.installed),
+        None => record.installed.or(record.begun),
+    };
     let ended = match (record.healed, planned.lasts, began) {
         (Some(healed), _, _) => Some(healed),
         (None, None, Some(began)) if !planned.is_departure() => {
@@ -210,6 +216,8 @@ fn view<'a>(
             && record.resolved.as_ref().is_some_and(|it| {
                 matches!(it.kind, FaultKind::Kill | FaultKind::Power | FaultKind::Pause)
             }),
+        acts_at_once: aim.own.is_some()
+            || matches!(planned.family, FaultFamily::Clock | FaultFamily::Disk),
         has_port: aim.port.is_some(),
         returns: Vec::new(),
         actual: actual_words(record, began),

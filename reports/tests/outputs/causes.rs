@@ -37,6 +37,24 @@ fn a_fault_that_has_only_just_begun_is_not_named() {
 }
 
 #[test]
+fn an_own_fault_is_named_from_the_start_of_its_command() {
+    let is_named = |begun: fn(Nanos) -> Nanos, takes| {
+        let mut run = with_second_fault(|fault, at| {
+            fault.begun = Some(begun(at));
+            fault.installed = Some(begun(at) + Nanos::from_millis(takes));
+        });
+        let mut test = run.1.test().clone();
+        test.faults.entry(FaultId(99)).or_default().own = Some("point".into());
+        run.1.set_test(test);
+        fault_line(&run).contains("point #99")
+    };
+    for takes in [1, 20] {
+        assert!(is_named(|at| at.since(Nanos::from_millis(4)), takes), "{takes} ms");
+        assert!(!is_named(|at| at + Nanos(1), takes), "{takes} ms");
+    }
+}
+
+#[test]
 fn a_fault_without_an_effect_is_not_named() {
     assert!(
         !fault_line(&with_second_fault(|fault, _| fault.effective = Some(false))).contains("#99")
