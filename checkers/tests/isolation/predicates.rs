@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use tribunal_history::{Finding, Random, Seed, Verdict};
+use tribunal_sampling::sample;
 
 use crate::oracle_report::report_counts;
 use crate::store::End;
@@ -324,7 +325,7 @@ fn has_cases(finding: &Finding) -> bool {
 
 #[test]
 fn predicates_agree_with_the_oracle() {
-    compare("predicates", 2_000, of_weak_table);
+    compare("predicates", sample(2_000), of_weak_table);
 }
 
 #[test]
