@@ -149,7 +149,9 @@ fn infer(
     };
     let mut add = |rule, steps: (u32, u32)| {
         let (earlier, later) = (version(steps.0), version(steps.1));
-        if earlier != later && earlier != INITIAL {
+        // A version that was read before its write would have to come before itself.
+        let is_strict = all.step(steps.1).is_write;
+        if (earlier != later || is_strict) && earlier != INITIAL {
             meter.reserve(FACT_BYTES)?;
             to.push(Fact { earlier, later, rule, steps });
         }
@@ -204,8 +206,8 @@ fn remove_contradictions(all: &Transactions<'_>, reads: &mut Reads, facts: &mut 
     if facts.is_empty() {
         return;
     }
-    let to_initial: Vec<Fact> = facts.iter().copied().filter(|it| it.later == INITIAL).collect();
-    facts.retain(|fact| fact.later != INITIAL);
+    let impossible: Vec<Fact> =
+        facts.extract_if(.., |it| it.later == INITIAL || it.later == it.earlier).collect();
     let edges: Vec<(u32, u32)> = facts.iter().map(|fact| (fact.earlier, fact.later)).collect();
     let mut inside: Vec<Fact> = Vec::new();
     if let Err(component) = Graph::new(all.steps.len(), &edges).sorted() {
@@ -214,7 +216,7 @@ fn remove_contradictions(all: &Transactions<'_>, reads: &mut Reads, facts: &mut 
             of_earlier != NONE && of_earlier == component[fact.later as usize]
         }));
     }
-    let shown = match to_initial.first() {
+    let shown = match impossible.first() {
         Some(fact) => vec![*fact],
         None if inside.is_empty() => return,
         None => {
@@ -225,6 +227,6 @@ fn remove_contradictions(all: &Transactions<'_>, reads: &mut Reads, facts: &mut 
     };
     reads.anomalies.add(Anomaly::CyclicVersions { facts: shown });
     let key = |fact: &Fact| all.step(fact.earlier).key;
-    let keys: BTreeSet<u32> = to_initial.iter().chain(&inside).map(key).collect();
+    let keys: BTreeSet<u32> = impossible.iter().chain(&inside).map(key).collect();
     facts.retain(|fact| !keys.contains(&key(fact)));
 }

@@ -352,8 +352,12 @@ impl<'a> Oracle<'a> {
                 let follows = |((other, _), earlier): (&Placed<'_>, &Vec<usize>)| {
                     let counts =
                         self.promises == Promises::Linearizable || other.process == txn.process;
+                    let precedes = |one| {
+                        versions.iter().all(|two| one <= two)
+                            && !(writes && versions.last() == Some(one))
+                    };
                     !(counts && other.end == End::Ok && other.completed < txn.invoked)
-                        || earlier.iter().all(|one| versions.iter().all(|two| one <= two))
+                        || earlier.iter().all(precedes)
                 };
                 match self.promises {
                     Promises::WritesFollowReads => {

@@ -113,6 +113,12 @@ fn lost_update(say: &Speaker<'_>, source: u32, (first, second): (u32, u32)) -> P
 }
 
 fn cyclic_versions(say: &Speaker<'_>, cycle: &[Fact]) -> Parts {
+    if let [fact] = cycle
+        && fact.earlier == fact.later
+    {
+        let lines = vec![say.fact(fact), "but no version exists before its write".to_owned()];
+        return (fact.steps.0, "a version was read before its write", lines);
+    }
     let facts = || cycle.iter();
     let mut lines: Vec<String> = facts()
         .take(FACTS_MAX)

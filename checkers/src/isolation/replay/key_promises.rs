@@ -18,7 +18,8 @@ impl Replay<'_> {
     /// Versions are compared by the length of the log that ends with them.
     fn check_key(&self, key: u32, promises: Inference) -> Result<(), Obstacle> {
         let (all, mut of_process) = (self.all, BTreeMap::new());
-        // Transactions with their first version, and completions with their last one.
+        // Transactions with the newest version that may precede them, and completions with their
+        // last version.
         let (mut begins, mut ends) = (Vec::new(), Vec::new());
         for own in self.transactions_on(key) {
             let (txn, call) = (all.txn(own[0]), all.call(all.txn(own[0])));
@@ -27,9 +28,9 @@ impl Replay<'_> {
             let written = write.map(|write| self.length[*write as usize] as usize);
             let follows = written.is_none_or(|written| seen.clone().all(|seen| seen < written));
             self.require(follows || !promises.writes_follow_reads, txn, "breaks wfr-keys")?;
+            let first = seen.clone().next().or(written.map(|written| written - 1));
             let versions = seen.chain(written);
-            let (Some(first), Some(last)) = (versions.clone().next(), versions.clone().next_back())
-            else {
+            let (Some(first), Some(last)) = (first, versions.clone().next_back()) else {
                 continue;
             };
             let is_ordered = versions.is_sorted()
