@@ -240,7 +240,9 @@ impl Assembler {
 
     fn time(&mut self, entry: &Entry) -> Nanos {
         let found = self.times.time_of(entry.time, self.history.len());
-        self.line_last = self.line_last.filter(|last| *last < entry.line).map(|_| entry.line);
+        // Plume's transactions come in the order of their ends, but each has a line of its own.
+        let is_new = |last: &u64| *last < entry.line || self.notes.is_plume;
+        self.line_last = self.line_last.filter(is_new).map(|_| entry.line);
         let time = match (found, self.times.last(), self.line_last) {
             (Some(time), last, _) => {
                 self.notes.times_backward += u64::from(last.is_some_and(|last| time < last));

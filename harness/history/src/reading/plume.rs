@@ -38,7 +38,8 @@ struct Transaction {
 
 /// Whether a file that begins with these bytes has this format.
 pub(super) fn is_plume(ahead: &[u8]) -> bool {
-    ahead.split(|byte| *byte == b'\n').next().and_then(step).is_some()
+    let line = ahead.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    matches!(line.trim_ascii(), [b'r' | b'w', b'(', .., b')'])
 }
 
 fn step(line: &[u8]) -> Option<Step> {
@@ -111,7 +112,8 @@ impl LineReader for Plume {
             Some(step) => self.push(step, line, to),
             None if text.trim_ascii().is_empty() => Ok(()),
             None => {
-                let wanted = "r(key,value,session,transaction) or w(…), with whole numbers";
+                let wanted =
+                    "r(key,value,session,transaction) or w(…), with signed 64-bit integers";
                 Err(ReadError::Line { line, column: None, reason: format!("expected {wanted}") })
             }
         }

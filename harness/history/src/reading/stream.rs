@@ -203,7 +203,11 @@ fn recover(
         }
         _ if is_cut && assembler.has_begun() => {
             let line = forms.source.form_line();
-            assembler.cut(format!("line {line} is unfinished and was cut"));
+            let rest = match forms.source.line() > line + 1 {
+                true => ", with all lines after it; if the file is whole, close that entry",
+                false => "",
+            };
+            assembler.cut(format!("line {line} is unfinished and was cut{rest}"));
             Ok(true)
         }
         ReadFailure::Ended => Err(ReadError::Line {

@@ -90,7 +90,8 @@ fn truncated_objects_on_several_lines_cause_a_warning() {
         "{\n \"process\":0,\n \"type\":\"invoke\",\n \"f\":\"read\"\n}\n{\n \"process\":0,\n";
     let parsed = strictly(text.as_bytes()).unwrap();
     assert!(parsed.is_cut && parsed.history.len() == 1);
-    assert_eq!(parsed.warnings, ["line 6 is unfinished and was cut"]);
+    let rest = "with all lines after it; if the file is whole, close that entry";
+    assert_eq!(parsed.warnings, [format!("line 6 is unfinished and was cut, {rest}")]);
 }
 
 #[test]

@@ -30,10 +30,18 @@ fn mistakes_are_refused_with_their_lines() {
     for (text, line, reason) in [
         ("w(1,5,0,1)\nw(1,x,0,1)\n", 2, "expected r(key,value,session,transaction)"),
         ("w(1,5,0,1)\nw(1,6,0,2)\nr(1,6,0,1)\n", 3, "transaction 1 began"),
+        ("w(1,18446744073709551615,0,1)\n", 1, "64-bit"),
         ("w(1,5,0,1)\nw(1,6,1,1)\n", 2, "transaction 1 began"),
         ("r(1,0,0,0)\nw(1,5,0,1)\nw(2,0,0,1)\n", 2, "writes 0, the initial value"),
     ] {
         let error = read(text).unwrap_err().to_string();
         assert!(error.contains(&format!("line {line}")) && error.contains(reason), "{error}");
     }
+}
+
+#[test]
+fn transactions_of_alternating_sessions_keep_their_lines() {
+    let history = read("w(1,1,0,1)\nw(1,2,1,2)\nw(2,2,1,2)\nw(1,3,1,3)\n").unwrap().history;
+    let places = history.events().iter().step_by(2).map(|it| history.clock().instant(it.time));
+    assert_eq!(places.collect::<Vec<_>>(), ["line 2", "line 1", "line 4"]);
 }
