@@ -189,10 +189,16 @@ pub(super) fn judge(
         let open = violations.open.join(", ");
         let line =
             DetailKind::NotJudged.line(format!("further anomalies within the limits: {open}"));
-        judged.findings[0].details.push(line);
+        add_line(&mut judged.findings[0], line);
     }
     // A claim may allow the anomalies that were found before the stop.
     if violations.is_stopped { Err(Obstacle::Stopped) } else { Ok(()) }
+}
+
+/// Adds a detail to a violation, and to its witness, which is all that the terminal shows.
+pub(super) fn add_line(finding: &mut Finding, line: String) {
+    finding.witness.iter_mut().for_each(|witness| witness.words.push(line.clone()));
+    finding.details.push(line);
 }
 
 /// Lines about the anomalies that `level` forbids, and about the other levels.
@@ -209,7 +215,11 @@ fn details(analysis: &Analysis<'_>, level: IsolationLevel, all: &Violations<'_>)
     let names = |levels: &[IsolationLevel]| {
         levels.iter().map(|level| level.name()).collect::<Vec<_>>().join(", ")
     };
-    let holding = if all.holding.is_empty() { "none".to_owned() } else { names(&all.holding) };
+    let holding = match &all.holding[..] {
+        [] => "none".to_owned(),
+        levels if analysis.all.history.is_whole() => names(levels),
+        _ => "not known, because only a part of the history was judged at other levels".to_owned(),
+    };
     let mut lines = vec![
         format!("anomalies: {}", anomalies.join(", ")),
         format!("refuted, with all stronger levels: {}", names(&all.refuted)),

@@ -103,3 +103,12 @@ fn a_violation_refutes_the_same_levels_in_a_long_history() {
         assert!(long.cost.states < 1_000, "{:?}", long.cost);
     }
 }
+
+#[test]
+fn a_part_of_a_history_shows_no_level_to_hold() {
+    let mut record = plume(&format!("r(9,9,0,0)\n{FRACTURED}"));
+    record.history = record.history.without(&[true]).0;
+    let found = finding(checker(false, level("causal")), &record);
+    assert!(found.details[2].starts_with("strongest levels that hold: not known"), "{found:#?}");
+    assert!(!record.history.has_real_time());
+}

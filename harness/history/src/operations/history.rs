@@ -34,6 +34,8 @@ pub struct History {
     remarks: Vec<StoredRemark>,
     /// Operations that the history of a long run lacks.
     dropped: Option<Box<Dropped>>,
+    /// Whether it was made from another history by leaving operations out.
+    is_part: bool,
     /// See [`History::has_real_time`].
     pub(crate) lacks_real_time: bool,
     /// See [`crate::Record::test`]. It is here because a record can get no further field.
@@ -177,8 +179,8 @@ impl History {
     /// Returns a history without events, but with the same values and time base.
     pub(crate) fn emptied(&self) -> History {
         let (values, test) = (self.values.clone(), self.test.clone());
-        let History { clock, lacks_real_time, .. } = *self;
-        History { values, clock, lacks_real_time, test, ..History::default() }
+        let History { clock, is_part, lacks_real_time, .. } = *self;
+        History { values, clock, is_part, lacks_real_time, test, ..History::default() }
     }
 
     /// Whether the events tell which operations ran at the same time. Those of a file without

@@ -12,6 +12,12 @@ impl History {
         self.dropped.as_deref()
     }
 
+    /// Whether no operation was dropped, neither by a run nor while a file was read.
+    #[doc(hidden)]
+    pub const fn is_whole(&self) -> bool {
+        !self.is_part && self.dropped.is_none()
+    }
+
     /// Number of operations, including [dropped](History::dropped) ones. O(processes).
     pub fn operations(&self) -> u64 {
         let open = self.processes.values().filter(|it| matches!(it, ProcessState::Outstanding(_)));
@@ -123,6 +129,8 @@ impl History {
         }
         let retired = self.processes.iter().filter(|(_, state)| **state == ProcessState::Retired);
         rest.processes.extend(retired);
+        rest.is_part = self.is_part || rest.len() < self.len();
+        rest.lacks_real_time = self.lacks_real_time;
         (rest, positions)
     }
 }
