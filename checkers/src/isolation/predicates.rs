@@ -28,7 +28,7 @@ use tribunal_history::{Call, DetailKind, History, Value, ValueId};
 
 use super::Isolation;
 use super::decide::{Meter, Obstacle};
-use super::finding::Judged;
+use super::finding::{Judged, add_line};
 use super::level::Base;
 use super::transactions::{Datatype, Ending};
 use crate::count::plural;
@@ -43,6 +43,13 @@ use timeline::{Timeline, Timing};
 
 /// Names of the steps that plain transactions lack.
 const STEPS: [&str; 4] = ["rp", "insert", "overwrite", "delete"];
+
+/// States of the rounds before that with the whole budget. What one stage cannot decide in minutes
+/// is often easy for a later one.
+const EARLY_ROUNDS: [u64; 2] = [1 << 15, 1 << 19];
+/// An early round gives the checks of plain transactions this many times fewer states, because
+/// each of their states takes longer.
+const PLAIN_SHARE: u64 = 8;
 
 /// Whether a transaction has a step that only this module reads. O(1) for most other histories.
 pub(super) fn are_used(checker: &Isolation, history: &History, calls: &[Call]) -> bool {
@@ -88,10 +95,27 @@ pub(super) fn judge(
     };
     let looks = Looks::of(&derived);
     let timeline = Timeline::of(&looks, checker.level.with(base, checker.level.order), meter)?;
-    let mut scheduler = Scheduler::new(&timeline, meter, plain.states);
-    let result = decide(&plain, &mut scheduler, judged);
-    meter.states.set(meter.states.get() + scheduler.visited);
-    result
+    let (mut states, mut visited) = (0, 0);
+    loop {
+        let next = EARLY_ROUNDS.into_iter().find(|it| *it > states);
+        states = next.unwrap_or(u64::MAX).min(plain.states);
+        let (before, mut scheduler) =
+            (meter.states.get(), Scheduler::new(&timeline, meter, states));
+        let result = decide(&plain, &mut scheduler, judged);
+        visited += scheduler.visited + meter.states.replace(before) - before;
+        let is_open = matches!(result, Err(Obstacle::States(_) | Obstacle::Bytes(_)))
+            && judged.findings.is_empty();
+        if !is_open || trial(&plain, &scheduler).is_none() {
+            meter.states.set(before + visited);
+            return result;
+        }
+    }
+}
+
+/// Checker with few states, if the next round may still find a schedule.
+fn trial<'a>(plain: &Plain<'a>, scheduler: &Scheduler<'_>) -> Option<Plain<'a>> {
+    let is_early = scheduler.has_given_up && scheduler.states < plain.states;
+    is_early.then_some(Plain { states: scheduler.states / PLAIN_SHARE, ..*plain })
 }
 
 /// Judges a level that forbids phantoms, by the cheapest means first.
@@ -114,14 +138,16 @@ fn decide(
         return Ok(());
     }
     let certain = plain.derived.certain();
-    plain.judge(&[], judged)?;
-    plain.judge(&certain, judged)?;
-    if !certain.contains(&None) {
-        return Ok(());
+    if !trial(plain, scheduler).map_or(Ok(false), |it| it.holds(&certain))? {
+        plain.judge(&[], judged)?;
+        plain.judge(&certain, judged)?;
+        if !certain.contains(&None) {
+            return Ok(());
+        }
     }
     if let Some(first) = judged.findings.first_mut() {
         let what = "further anomalies of reads that may have missed a key for several reasons";
-        first.details.push(DetailKind::NotJudged.line(what));
+        add_line(first, DetailKind::NotJudged.line(what));
         return Ok(());
     }
     // An order near the times gives the case that most likely happened.
@@ -134,18 +160,20 @@ fn decide(
             return Ok(());
         }
     }
+    let by_cases = |scheduler: &Scheduler<'_>, suspects: &[usize]| {
+        let candidates = Candidates::of(timeline, scheduler.layout.clone());
+        cases::search(&trial(plain, scheduler).unwrap_or(*plain), &candidates, suspects)
+    };
     let result = match outcome {
         Outcome::Refuted(absences) if timeline.level == level => {
             // Several absences need versions that agree. For one, the times alone say the most.
             let layout = if absences.len() == 1 { timeline.by_times() } else { layout };
             Err(Refutation::of(&absences, &Candidates::of(timeline, layout), certain))
         }
-        Outcome::Found(_) => {
-            cases::search(plain, &Candidates::of(timeline, scheduler.layout.clone()), &[])?
-        }
+        Outcome::Found(_) => by_cases(scheduler, &[])?,
         Outcome::Refuted(_) | Outcome::Open => {
             let suspects = scheduler.approximate()?;
-            cases::search(plain, &Candidates::of(timeline, scheduler.layout.clone()), &suspects)?
+            by_cases(scheduler, &suspects)?
         }
     };
     match result {
@@ -173,8 +201,7 @@ fn report(plain: &Plain<'_>, refutation: &Refutation, judged: &mut Judged) -> Re
          one of them"
     );
     for finding in &mut judged.findings {
-        finding.details.push(line.clone());
-        finding.witness.iter_mut().for_each(|witness| witness.words.push(line.clone()));
+        add_line(finding, line.clone());
         // The cases that are not shown may need later transactions.
         finding.at = derived.calls.iter().filter_map(|call| call.completed_at).max();
     }

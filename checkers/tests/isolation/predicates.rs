@@ -1,6 +1,7 @@
 //! Predicate reads, inserts and deletes: a table with weak isolation, and a brute-force oracle that
 //! runs the statements on snapshots.
 
+mod forms;
 mod long;
 
 use std::collections::BTreeMap;

@@ -5,6 +5,7 @@ use tribunal_history::{CycleEdge, Nanos};
 use super::{Argument, Speaker};
 use crate::count::plural;
 use crate::isolation::proof::{Basis, Edge, Evidence, Reason, Verifier};
+use crate::isolation::transactions::Origin;
 
 /// Maximum number of edges that an argument lists, for the cycle and for its choices together.
 const EDGES_MAX: usize = 24;
@@ -105,6 +106,9 @@ fn choices(say: &Speaker<'_>, verifier: &Verifier<'_>, room: usize) -> Vec<Strin
 fn sentence(say: &Speaker<'_>, verifier: &Verifier<'_>, edge: &Edge) -> String {
     let (from, to) = (say.txn(edge.from), say.txn(edge.to));
     let because = match edge.reason {
+        Reason::Wr { write, read } if say.analysis.all.step(read).origin == Origin::Absence => {
+            format!("{}, which in this case is due to {}", say.read(read), say.write(write))
+        }
         Reason::Wr { write, .. } => format!("{to} read {}", say.write(write)),
         Reason::Ww { earlier, later, basis } => {
             let why = why(say, verifier, (earlier, later), basis);

@@ -52,6 +52,7 @@ pub(super) fn search(
 ) -> Result<Result<Choices, Refutation>, Obstacle> {
     let (derived, mut open) = (plain.derived, Vec::new());
     let mut fixed = derived.certain();
+    plain.meter.states_max.set(plain.states.saturating_mul(derived.keys.len() as u64));
     for absence in (0..fixed.len()).filter(|it| fixed[*it].is_none()) {
         let versions = derived.rows.of_key.get(derived.step_of(absence).key);
         plain.meter.visit(versions.len() as u64 / 4)?;

@@ -6,7 +6,7 @@ use foldhash::fast::FixedState;
 use tribunal_history::{Call, Completion, History, Value, ValueId, Values};
 
 use super::absences::{Absence, Rows};
-use super::given::{Given, NO_PREDICATE, Predicates, steps_of};
+use super::given::{Given, NO_PREDICATE, read_steps};
 use super::unsure_deletes::settle_deletes;
 use crate::isolation::decide::{Meter, Obstacle, TRANSACTION_BYTES};
 use crate::isolation::transactions::{Ending, Origin, Step, Transactions};
@@ -41,10 +41,9 @@ impl<'a> Derived<'a> {
         meter.reserve(calls.len() as u64 * TRANSACTION_BYTES + history.values().bytes() as u64)?;
         let mut values = history.values().clone();
         // No history has a value with this mark.
-        let (mark, mut predicates) = (values.intern_text("\0delete"), Predicates::new());
-        let given = calls.iter().map(|call| steps_of(call, &values, &mut predicates));
-        let given = given.collect::<Result<Vec<_>, _>>().map_err(Obstacle::Malformed)?;
-        let (predicates, keys) = (predicates.all, keys_of(&given, &values));
+        let mark = values.intern_text("\0delete");
+        let (given, predicates) = read_steps(&calls, &values).map_err(Obstacle::Malformed)?;
+        let keys = keys_of(&given, &values);
         let sorted: Vec<Value> = keys.iter().map(|key| values.get(*key)).collect();
         let ranges: Vec<_> = predicates.iter().map(|it| it.keys_among(&sorted)).collect();
         let numbers: HashMap<ValueId, u32, FixedState> = keys.iter().copied().zip(0..).collect();
@@ -54,7 +53,7 @@ impl<'a> Derived<'a> {
             let ending = ending_of(call);
             let mut unsure = unsure_deletes(given, ending);
             for given in given {
-                if let Given::Delete(key, _) = given
+                if let Given::Delete { key, .. } = given
                     && let Some(is_first) = unsure.get_mut(key)
                 {
                     if !std::mem::take(is_first) {
@@ -76,7 +75,7 @@ impl<'a> Derived<'a> {
                 match *given {
                     Given::Read(key, value) => add(numbers[&key], value, false, found(value)),
                     Given::Write(key, value) => add(numbers[&key], value, true, Origin::Item),
-                    Given::Delete(key, old) => {
+                    Given::Delete { key, old, .. } => {
                         old.into_iter().for_each(|old| add(numbers[&key], old, false, found(old)));
                         if old != Some(ValueId::NIL) && ending != Ending::Fail {
                             let mark = [mark, values.intern_int(before as i64)];
@@ -145,8 +144,8 @@ fn unsure_deletes(steps: &[Given], ending: Ending) -> BTreeMap<ValueId, bool> {
     let mut keys = BTreeMap::new();
     for step in steps.iter().filter(|_| ending == Ending::Info) {
         match *step {
-            Given::Delete(key, _) => _ = keys.entry(key).or_insert(true),
-            Given::Write(key, _) => _ = keys.insert(key, false),
+            Given::Delete { key, is_blind: false, .. } => _ = keys.entry(key).or_insert(true),
+            Given::Write(key, _) | Given::Delete { key, .. } => _ = keys.insert(key, false),
             Given::Read(..) | Given::Select(..) => {}
         }
     }
@@ -160,7 +159,7 @@ fn keys_of(given: &[Vec<Given>], values: &Values) -> Vec<ValueId> {
     let mut add = |key: ValueId| keys.extend(known.insert(key).then_some(key));
     for step in given.iter().flatten() {
         match step {
-            Given::Read(key, _) | Given::Write(key, _) | Given::Delete(key, _) => add(*key),
+            Given::Read(key, _) | Given::Write(key, _) | Given::Delete { key, .. } => add(*key),
             Given::Select(_, rows) => rows.iter().for_each(|(key, _)| add(*key)),
         }
     }

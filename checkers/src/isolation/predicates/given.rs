@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use foldhash::fast::FixedState;
 use tribunal_history::{Call, Function, ValueId, Values};
 
-use super::predicate::{FORMS, Predicate};
+use super::predicate::{FORMS, Predicate, is_other_number};
 use crate::Malformed;
 use crate::models::text::{bad_argument, bad_result, no_function};
 
@@ -13,6 +13,9 @@ const STEP_FORMS: &str = concat!(
     r#"steps ["rp" predicate nil], ["insert" key value], ["delete" key nil], ["r" key nil] "#,
     r#"and ["w" key value]"#,
 );
+
+const INTEGERS: &str =
+    r#"64-bit integers where the predicates "keys" and "mod" compute with numbers"#;
 
 /// Number of the predicate of a step that has none. It accepts every row.
 pub(super) const NO_PREDICATE: u32 = 0;
@@ -22,20 +25,25 @@ pub(super) enum Given {
     /// Key and result.
     Read(ValueId, ValueId),
     Write(ValueId, ValueId),
-    /// Key, and the value that was deleted if the step reports that.
-    Delete(ValueId, Option<ValueId>),
+    Delete {
+        key: ValueId,
+        /// Value that was deleted, if the step reports that.
+        old: Option<ValueId>,
+        /// Whether it never reports that value, and so writes even without a row.
+        is_blind: bool,
+    },
     /// Number of the predicate, and rows.
     Select(u32, Vec<(ValueId, ValueId)>),
 }
 
 /// Predicates of a history, each once.
-pub(super) struct Predicates {
-    pub all: Vec<Predicate>,
+struct Predicates {
+    all: Vec<Predicate>,
     numbers: HashMap<ValueId, u32, FixedState>,
 }
 
 impl Predicates {
-    pub(super) fn new() -> Predicates {
+    fn new() -> Predicates {
         Predicates { all: vec![Predicate::default()], numbers: HashMap::default() }
     }
 
@@ -51,7 +59,28 @@ impl Predicates {
     }
 }
 
-pub(super) fn steps_of(
+/// Steps of each call, and the predicates whose numbers they have.
+pub(super) fn read_steps(
+    calls: &[Call],
+    values: &Values,
+) -> Result<(Vec<Vec<Given>>, Vec<Predicate>), Malformed> {
+    let mut predicates = Predicates::new();
+    let given = calls.iter().map(|call| steps_of(call, values, &mut predicates));
+    let mut given = given.collect::<Result<Vec<_>, _>>()?;
+    require_integers((calls, &given), &predicates.all, values)?;
+    // Some clients report the deleted value although their invocations have no place for it.
+    let reports = |it: &Given| matches!(it, Given::Delete { old: Some(_), is_blind: true, .. });
+    if given.iter().flatten().any(reports) {
+        for step in given.iter_mut().flatten() {
+            if let Given::Delete { is_blind, .. } = step {
+                *is_blind = false;
+            }
+        }
+    }
+    Ok((given, predicates.all))
+}
+
+fn steps_of(
     call: &Call,
     values: &Values,
     predicates: &mut Predicates,
@@ -83,7 +112,9 @@ pub(super) fn steps_of(
                 let is_repeated = answer == Some(rest);
                 is_repeated.then_some(Given::Write(*subject, *value)).ok_or_else(bad_result)?
             }
-            (Some("delete"), [] | [_]) => Given::Delete(*subject, found),
+            (Some("delete"), [] | [_]) => {
+                Given::Delete { key: *subject, old: found, is_blind: rest.is_empty() }
+            }
             (Some("rp"), [] | [_]) => {
                 let predicate = predicates.number(*subject, values);
                 let predicate = predicate.ok_or_else(|| bad_argument(call, values, FORMS))?;
@@ -97,4 +128,23 @@ pub(super) fn steps_of(
         })
     };
     asked.iter().zip(answered).map(step).collect()
+}
+
+/// Refuses a predicate that would compute with a number that the history holds as text.
+fn require_integers(
+    (calls, given): (&[Call], &[Vec<Given>]),
+    predicates: &[Predicate],
+    values: &Values,
+) -> Result<(), Malformed> {
+    let has_keys = predicates.iter().any(Predicate::computes_with_keys);
+    let has_values = predicates.iter().any(Predicate::computes_with_values);
+    let is_other = |id: ValueId| values.text(id).is_some_and(is_other_number);
+    let is_refused = |step: &Given| match *step {
+        Given::Write(key, value) => has_keys && is_other(key) || has_values && is_other(value),
+        _ => false,
+    };
+    match given.iter().position(|steps| steps.iter().any(is_refused)) {
+        Some(txn) => Err(bad_argument(&calls[txn], values, INTEGERS)),
+        None => Ok(()),
+    }
 }

@@ -12,6 +12,7 @@ use crate::isolation::groups::NONE;
 use crate::isolation::replay::replay;
 
 /// Checker of derived steps.
+#[derive(Clone, Copy)]
 pub(super) struct Plain<'a> {
     pub checker: &'a Isolation,
     pub derived: &'a Derived<'a>,
@@ -31,7 +32,7 @@ impl Plain<'_> {
         let all = self.derived.transactions(choices);
         meter.reserve(all.steps.len() as u64 * STEP_BYTES)?;
         meter.states_max.set(self.states);
-        let result = work(&Analysis::of_transactions(self.checker, all, meter)?);
+        let result = Analysis::of_transactions(self.checker, all, meter).and_then(|it| work(&it));
         meter.bytes.set(bytes);
         result
     }

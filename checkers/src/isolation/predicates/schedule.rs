@@ -4,10 +4,11 @@
 //! gives the solver a clause that every schedule satisfies and this order does not. Then it goes
 //! back to the first place that changed. The order of the times is nearly right, so that is close.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
+
+use foldhash::fast::FixedState;
 
 use super::derive::Choices;
-use super::looks::Look;
 use super::order::Order;
 use super::solver::{Clause, Ground, Layout, Literal, Solver};
 use super::timeline::{Timeline, Timing};
@@ -21,6 +22,10 @@ use crate::isolation::reads::INITIAL;
 const RESERVE: u64 = 10;
 /// Number of places by which a sweep must advance to earn the budget's states again.
 const PLACES_PER_BUDGET: u64 = 250;
+
+/// Number of clauses about one look, after which it gets a flag for each version that it may see.
+/// Without them, refuting n versions can take 4^n clauses. With them, each move takes two clauses.
+const PLAIN_CLAUSES_MAX: u8 = 4;
 
 /// Timing of an approximation. A stricter one would blame every old snapshot.
 const APPROXIMATE: Timing = Timing::Slack(512);
@@ -45,10 +50,12 @@ pub(super) enum Outcome {
 pub(super) struct Scheduler<'a> {
     pub timeline: &'a Timeline<'a>,
     meter: &'a Meter<'a>,
-    states: u64,
+    pub states: u64,
     pub layout: Layout,
     /// States of all searches.
     pub visited: u64,
+    /// Whether a search has ended without a result.
+    pub has_given_up: bool,
 }
 
 /// State of the table at one place of the order.
@@ -66,13 +73,24 @@ struct Sweep<'a> {
     written: Vec<(u32, u32)>,
     /// For each look so far, the version that it saw. That of a delete may be its own.
     seen: Vec<u32>,
+    /// For each look, the number of its clauses so far.
+    clauses: Vec<u8>,
+    /// For a look and a version, the flag which says that the look sees that version.
+    sights: HashMap<(u32, u32), u32, FixedState>,
     /// In an approximation, the looks that may see anything.
     excused: Option<&'a mut BTreeSet<u32>>,
 }
 
 impl<'a> Scheduler<'a> {
     pub(super) fn new(timeline: &'a Timeline<'a>, meter: &'a Meter<'a>, states: u64) -> Self {
-        Scheduler { timeline, meter, states, layout: timeline.by_times(), visited: 0 }
+        Scheduler {
+            timeline,
+            meter,
+            states,
+            layout: timeline.by_times(),
+            visited: 0,
+            has_given_up: false,
+        }
     }
 
     pub(super) fn search(&mut self, timing: Timing) -> Result<Outcome, Obstacle> {
@@ -118,12 +136,15 @@ impl<'a> Scheduler<'a> {
             newest: vec![INITIAL; looks.derived.keys.len()],
             replaced: vec![INITIAL; looks.derived.rows.versions.len()],
             written: Vec::new(),
+            clauses: vec![0; looks.all.len()],
+            sights: HashMap::default(),
             seen: vec![INITIAL; looks.all.len()],
         };
         let bytes = self.meter.bytes.get();
         let outcome = self.run(&mut sweep);
         self.meter.bytes.set(bytes);
-        let Solver { order, flags, .. } = sweep.solver;
+        let Solver { order, mut flags, .. } = sweep.solver;
+        flags.truncate(self.layout.flags.len());
         self.layout = Layout { places: order.places, flags };
         outcome
     }
@@ -149,6 +170,7 @@ impl<'a> Scheduler<'a> {
             self.meter.pass(work)?;
             // Other means may still decide with the memory that this search gives back.
             if work > left || self.meter.reserve(std::mem::take(&mut sweep.solver.bytes)).is_err() {
+                self.has_given_up = true;
                 return Ok(Outcome::Open);
             }
             left -= work;
@@ -215,7 +237,7 @@ impl Sweep<'_> {
                 _ if looks.fits(look, newest) => newest,
                 _ if self.excused.as_ref().is_some_and(|it| it.contains(&number)) => newest,
                 _ => {
-                    let mut literals = self.remedies(txn, look);
+                    let mut literals = self.remedies(txn, number);
                     if let Some([commits, writes]) = delete.map(|it| timeline.flags_of(it)) {
                         literals
                             .extend([Literal::Flag(writes, true), Literal::Flag(commits, false)]);
@@ -229,12 +251,16 @@ impl Sweep<'_> {
 
     /// Ways in which a look can avoid a wrong version in its snapshot: the version commits later,
     /// or never, or a right one replaces it in time.
-    fn remedies(&mut self, txn: u32, look: Look) -> Vec<Literal> {
+    fn remedies(&mut self, txn: u32, number: u32) -> Vec<Literal> {
         let (timeline, looks) = (self.timeline, self.timeline.looks);
+        let (look, clauses) = (looks.all[number as usize], &mut self.clauses[number as usize]);
+        *clauses = clauses.saturating_add(1);
+        let has_sights = *clauses > PLAIN_CLAUSES_MAX && look.source == NONE;
         let (snapshot, wrong) = (timeline.begin(txn), self.newest[look.key as usize]);
         let commit = timeline.commit_of(wrong);
         let mut literals = vec![Literal::Before(snapshot, commit)];
         literals.extend(timeline.flags_of(wrong).map(|flag| Literal::Flag(flag, false)));
+        let escapes = literals.len();
         let versions = match look.source {
             INITIAL => &[],
             NONE => self.between(looks.derived.rows.of_key.get(look.key), commit, snapshot),
@@ -245,17 +271,31 @@ impl Sweep<'_> {
             let other = timeline.commit_of(version);
             let (follows, is_seen) =
                 (Literal::Before(commit, other), Literal::Before(other, snapshot));
-            if self.is_open(follows)
+            let may_see = self.is_open(follows)
                 && self.is_open(is_seen)
                 && timeline.writer(version) != txn
-                && looks.fits(look, version)
-            {
-                // The version needs all four, so any one that is false may stand for it.
-                let [commits, writes] =
-                    timeline.flags_of(version).map(|it| Literal::Flag(it, true));
-                let needed = [follows, is_seen, commits, writes];
-                literals.extend(needed.into_iter().find(|it| !self.solver.is_true(*it)));
+                && looks.fits(look, version);
+            if !may_see {
+                continue;
             }
+            // The version needs all four, so any one that is false may stand for it.
+            let [commits, writes] = timeline.flags_of(version).map(|it| Literal::Flag(it, true));
+            let mut needed = [follows, is_seen, commits, writes].into_iter();
+            let Some(missing) = needed.find(|it| !self.solver.is_true(*it)) else { continue };
+            if !has_sights {
+                literals.push(missing);
+                continue;
+            }
+            let sight = self.sights.entry((number, version));
+            let sight = *sight.or_insert_with(|| self.solver.add_flag(snapshot));
+            if self.solver.flags[sight as usize] {
+                // Only the first of the four depends on the wrong version.
+                literals.truncate(if self.solver.is_true(follows) { 0 } else { escapes });
+                literals.extend([missing, Literal::Flag(sight, false)]);
+                break;
+            }
+            self.solver.costs[sight as usize] = self.solver.cost(missing);
+            literals.push(Literal::Flag(sight, true));
         }
         literals
     }
@@ -303,7 +343,9 @@ impl Sweep<'_> {
             Literal::Before(first, second) => {
                 self.windows[first as usize].0 <= self.windows[second as usize].1
             }
-            Literal::Flag(flag, value) => value || !self.timeline.is_certain[flag as usize],
+            Literal::Flag(flag, value) => {
+                value || self.timeline.is_certain.get(flag as usize) != Some(&true)
+            }
         }
     }
 

@@ -16,6 +16,8 @@ use crate::isolation::groups::NONE;
 const FACT_BYTES: u64 = 96;
 const INFERENCE_BYTES: u64 = 96;
 const MEMBER_BYTES: u64 = 32;
+/// Memory in bytes for each added flag, with the caller's entry for it.
+const FLAG_BYTES: u64 = 64;
 
 /// Place of each vertex, and value of each flag.
 #[derive(Clone)]
@@ -76,6 +78,8 @@ pub(super) struct Solver {
     pub flags: Vec<bool>,
     /// For each flag, the first vertex at which it matters.
     owners: Vec<u32>,
+    /// For each flag, the number of places by which setting it will move a vertex.
+    pub costs: Vec<u32>,
     /// For each flag, the fact in force about it, or [`NONE`].
     fixed_by: Vec<u32>,
     facts: Vec<Fact>,
@@ -96,6 +100,7 @@ impl Solver {
     pub(super) fn new(order: Order, flags: Vec<bool>, owners: Vec<u32>) -> Solver {
         Solver {
             order,
+            costs: vec![0; flags.len()],
             fixed_by: vec![NONE; flags.len()],
             flags,
             owners,
@@ -107,6 +112,27 @@ impl Solver {
             doubted: BTreeSet::new(),
             first_changed: NONE,
             bytes: 0,
+        }
+    }
+
+    /// Number of a new flag that is not set.
+    pub(super) fn add_flag(&mut self, owner: u32) -> u32 {
+        self.flags.push(false);
+        self.owners.push(owner);
+        self.costs.push(0);
+        self.fixed_by.push(NONE);
+        self.bytes += FLAG_BYTES;
+        self.flags.len() as u32 - 1
+    }
+
+    /// Number of places by which a vertex must move to make a literal true.
+    pub(super) fn cost(&self, literal: Literal) -> u32 {
+        match literal {
+            Literal::Before(first, second) => {
+                self.order.place(first).saturating_sub(self.order.place(second))
+            }
+            Literal::Flag(flag, true) => self.costs[flag as usize],
+            Literal::Flag(_, false) => 0,
         }
     }
 
@@ -136,10 +162,7 @@ impl Solver {
     /// The looks of clauses that contradict each other, whatever is chosen.
     pub(super) fn mend(&mut self, Clause { mut literals, ground }: Clause) -> Result<(), Vec<u32>> {
         self.order.work += 1 + literals.len() as u64;
-        literals.sort_by_key(|literal| match *literal {
-            Literal::Before(first, second) => self.order.place(first) - self.order.place(second),
-            Literal::Flag(..) => 0,
-        });
+        literals.sort_by_key(|literal| self.cost(*literal));
         let (mut possible, mut facts) = (None, Vec::new());
         for literal in literals {
             match (self.facts_against(literal), possible) {

@@ -64,7 +64,9 @@ impl<'a> Timeline<'a> {
         for version in looks.all.iter().filter_map(|it| written.get(it.source as usize)) {
             is_certain[version.txn as usize] = true;
         }
-        is_certain.extend(written.iter().map(|it| !it.is_unsure));
+        // A transaction whose only write may be missing need not commit in that case.
+        is_certain
+            .extend(written.iter().map(|it| !it.is_unsure || versions.get(it.txn).len() == 1));
         let mut ends: Vec<u32> =
             calls.iter().filter_map(|it| it.result().map(|_| it.completed)).collect();
         ends.sort_unstable();

@@ -108,6 +108,25 @@ fn a_long_fork_has_no_schedule_but_is_causal() {
 }
 
 #[test]
+fn crashed_deletes_do_not_hide_a_row_that_returns() {
+    let rest = "0 ok [insert 0 1]\nthen\n0 ok [rp true []]\nthen\n0 ok [rp true [[0 1]]]\n";
+    // With a second write, the search for a schedule gives up, and must leave time for the cases.
+    for (has_more, states) in [(false, 100_000), (true, 2_000_000)] {
+        let crashed = |it| match has_more {
+            true => format!("{it} info [delete 0 nil] [delete {it} nil]\n"),
+            false => format!("{it} info [delete 0 nil]\n"),
+        };
+        let script = (1..=20).map(crashed).collect::<String>() + rest;
+        let history = record(&crate::golden::log(&script));
+        for name in ["strict-serializable", "causal"] {
+            let found = crate::finding(checker(false, level(name)), &history);
+            assert_eq!(found.verdict, Verdict::Invalid, "{name}: {found:#?}");
+            assert!(found.cost.states < states, "{name}: {:?}", found.cost);
+        }
+    }
+}
+
+#[test]
 fn too_few_states_leave_the_level_open() {
     let history = record(&planted(&[]));
     let budget = Budget { states: 1, ..Budget::DEFAULT };
