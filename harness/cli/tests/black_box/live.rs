@@ -234,7 +234,10 @@ fn long_test_repeated_commands_without_sessions_are_found() {
         let args = ["run", "--nodes", "3", "--workload", "kv-append", "--nemesis", "lose-reply"];
         tribunal.call(&[&args[..], &["--time-limit", "6s", "--seed", "1"], bug].concat())
     };
-    run(&["--bug", "session.none"]).exits(1).prints("duplicate append");
+    // Timing decides whether a repeated append or a repeated put shows first.
+    let shown = run(&["--bug", "session.none"]).exits(1).stdout;
+    let signs = ["duplicate append", "took effect more than once"];
+    assert!(signs.iter().any(|sign| shown.contains(sign)), "{shown}");
     run(&[]).exits(0).prints("VALID");
 }
 

@@ -159,7 +159,7 @@ fn only_a_closed_pipe_may_drop_the_result() {
 fn long_test_signals_ignored_at_the_start_stay_ignored() {
     let tribunal = Tribunal::new();
     let run = "trap '' HUP INT; exec \"$1\" run --system single --nemesis pause --time-limit 3s \
-               --seed 7 --store \"$2\"";
+               --concurrency 40 --seed 7 --store \"$2\"";
     let child = script(&tribunal, run).spawn().expect("it starts");
     wait_for_load(&tribunal, 20);
     let pid = Pid::from_raw(child.id() as i32);
