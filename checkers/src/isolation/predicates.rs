@@ -105,7 +105,7 @@ pub(super) fn judge(
         visited += scheduler.visited + meter.states.replace(before) - before;
         let is_open = matches!(result, Err(Obstacle::States(_) | Obstacle::Bytes(_)))
             && judged.findings.is_empty();
-        if !is_open || trial(&plain, &scheduler).is_none() {
+        if !is_open || early_checker(&plain, &scheduler).is_none() {
             meter.states.set(before + visited);
             return result;
         }
@@ -113,7 +113,7 @@ pub(super) fn judge(
 }
 
 /// Checker with few states, if the next round may still find a schedule.
-fn trial<'a>(plain: &Plain<'a>, scheduler: &Scheduler<'_>) -> Option<Plain<'a>> {
+fn early_checker<'a>(plain: &Plain<'a>, scheduler: &Scheduler<'_>) -> Option<Plain<'a>> {
     let is_early = scheduler.has_given_up && scheduler.states < plain.states;
     is_early.then_some(Plain { states: scheduler.states / PLAIN_SHARE, ..*plain })
 }
@@ -138,7 +138,7 @@ fn decide(
         return Ok(());
     }
     let certain = plain.derived.certain();
-    if !trial(plain, scheduler).map_or(Ok(false), |it| it.holds(&certain))? {
+    if !early_checker(plain, scheduler).map_or(Ok(false), |it| it.holds(&certain))? {
         plain.judge(&[], judged)?;
         plain.judge(&certain, judged)?;
         if !certain.contains(&None) {
@@ -162,7 +162,7 @@ fn decide(
     }
     let by_cases = |scheduler: &Scheduler<'_>, suspects: &[usize]| {
         let candidates = Candidates::of(timeline, scheduler.layout.clone());
-        cases::search(&trial(plain, scheduler).unwrap_or(*plain), &candidates, suspects)
+        cases::search(&early_checker(plain, scheduler).unwrap_or(*plain), &candidates, suspects)
     };
     let result = match outcome {
         Outcome::Refuted(absences) if timeline.level == level => {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::{Call, Function, ValueId, Values};
+use tribunal_history::{Call, Function, Value, ValueId, Values};
 
 use super::predicate::{FORMS, Predicate, is_other_number};
 use crate::Malformed;
@@ -138,9 +138,17 @@ fn require_integers(
 ) -> Result<(), Malformed> {
     let has_keys = predicates.iter().any(Predicate::computes_with_keys);
     let has_values = predicates.iter().any(Predicate::computes_with_values);
+    // Among keys that are all text, a bound such as "2024/01" is text too.
+    let has_integer_keys = given.iter().flatten().any(|step| match *step {
+        Given::Write(key, _) => matches!(values.get(key), Value::Int(_)),
+        _ => false,
+    });
     let is_other = |id: ValueId| values.text(id).is_some_and(is_other_number);
     let is_refused = |step: &Given| match *step {
         Given::Write(key, value) => has_keys && is_other(key) || has_values && is_other(value),
+        Given::Select(number, _) => {
+            has_integer_keys && predicates[number as usize].misplaces_integers()
+        }
         _ => false,
     };
     match given.iter().position(|steps| steps.iter().any(is_refused)) {

@@ -46,9 +46,7 @@ impl Predicate {
         };
         let [Value::Text(name), arguments @ ..] = &parts[..] else { return None };
         match (&**name, arguments) {
-            ("keys", [low, high]) if !arguments.iter().any(is_misplaced) => {
-                self.ranges.push(low.clone()..high.clone())
-            }
+            ("keys", [low, high]) => self.ranges.push(low.clone()..high.clone()),
             ("=", [value]) => self.equal.push(value.clone()),
             ("mod", &[Value::Int(divisor @ 1..), Value::Int(rest)]) => {
                 self.rests.push((divisor, rest));
@@ -62,6 +60,10 @@ impl Predicate {
     pub(super) fn computes_with_keys(&self) -> bool {
         let mut bounds = self.ranges.iter().flat_map(|range| [&range.start, &range.end]);
         bounds.any(|bound| matches!(bound, Value::Int(_)))
+    }
+
+    pub(super) fn misplaces_integers(&self) -> bool {
+        self.ranges.iter().any(|range| is_misplaced(&range.start) || is_misplaced(&range.end))
     }
 
     pub(super) const fn computes_with_values(&self) -> bool {

@@ -37,6 +37,7 @@ fn a_row_within_open_large_or_text_bounds_must_be_returned() {
         ("2 1", "[keys nil 3]"),
         ("2 1.5", "[keys 0 18446744073709551616]"),
         (r#""12e45" 1"#, r#"[keys "0" "f"]"#),
+        (r#""2024/03" 1"#, r#"[keys "2024/01" "2024/06"]"#),
         ("1.5 1.5", "[= 1.5]"),
     ] {
         for (rows, verdict) in [(&*format!("[{row}]"), Verdict::Valid), ("", Verdict::Invalid)] {
@@ -48,9 +49,12 @@ fn a_row_within_open_large_or_text_bounds_must_be_returned() {
 
 #[test]
 fn predicates_refuse_numbers_that_they_cannot_compute_with() {
-    for (row, predicate) in
-        [("1.5 1", "[keys 1 2]"), ("2 1", "[keys 1.5 3]"), ("1 9223372036854775809", "[mod 2 1]")]
-    {
+    for (row, predicate) in [
+        ("1.5 1", "[keys 1 2]"),
+        ("2 1", "[keys 1.5 3]"),
+        ("2 1", "[keys 1.5 2.5]"),
+        ("1 9223372036854775809", "[mod 2 1]"),
+    ] {
         let found = after_insert(row, predicate, "");
         assert!(found.misfit.is_some() && found.summary.contains("64-bit"), "{found:#?}");
     }
