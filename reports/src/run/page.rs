@@ -115,8 +115,8 @@ impl Page<'_> {
     fn contents(&self) -> Vec<(&'static str, &'static str)> {
         let sections = [
             ("verdict", "Verdict", true),
-            ("clues", "Clues", self.log_page.as_ref().is_some_and(LogPage::has_clues)),
             ("counterexample-1", "Counterexample", !self.counterexamples.is_empty()),
+            ("clues", "Clues", self.log_page.as_ref().is_some_and(LogPage::has_clues)),
             ("grades", "Grades", !self.summary.grades.is_empty()),
             ("follow", "Follow a value", self.follow.is_some()),
             ("inevitable", "Inevitable", self.inevitable.is_some()),
