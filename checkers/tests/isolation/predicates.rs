@@ -4,7 +4,7 @@
 mod forms;
 mod long;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use tribunal_history::{Finding, Random, Seed, Verdict};
@@ -188,6 +188,8 @@ fn extends<'a>(
         // count as a write, as one does whose answer names no value.
         let guesses = if txn.end == End::Info { 1 << txn.statements.len() } else { 1 };
         let oldest = if has_old_snapshots { 0 } else { order.len() };
+        // Later transactions depend only on the changes, which many snapshots and guesses share.
+        let mut tried = BTreeSet::new();
         for (seen, guess) in
             (oldest..=order.len()).flat_map(|it| (0..guesses).map(move |g| (it, g)))
         {
@@ -211,6 +213,7 @@ fn extends<'a>(
             if is_right
                 && order[seen..].iter().all(is_hidden)
                 && !rest.iter().any(|it| precedes(it))
+                && tried.insert(changes.clone())
             {
                 let table = applied(&table_after(order), &changes);
                 order.push((txn, changes, table));
