@@ -141,6 +141,17 @@ fn only_a_lasting_anomaly_ends_the_reading() {
     check(&(read + &lists(500, u32::MAX) + append), &format!("{flags} --initial nil")).exits(0);
 }
 
+#[test]
+fn no_level_is_said_to_hold_without_the_end_of_the_file() {
+    let (history, level) = (lists(500, 11), "--consistency-model serializable");
+    let whole = check(&history, level);
+    whole.exits(1).prints("levels that hold: read-atomic, strong-read-committed");
+    let early = check(&history, &format!("{level} --window 100 --keys-finish"));
+    early.exits(1).prints("levels that hold: not known");
+    let cut = check(&(history + "0 :invoke :txn [[:r"), level);
+    cut.exits(1).prints("levels that hold: not known");
+}
+
 /// Forty operations in which `N` is their number.
 fn repeated(function: &str, argument: &str, (end, result): (&str, &str)) -> String {
     let lines = format!("0 :invoke :{function} {argument}\n0 :{end} :{function} {result}\n");

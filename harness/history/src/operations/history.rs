@@ -34,7 +34,7 @@ pub struct History {
     remarks: Vec<StoredRemark>,
     /// Operations that the history of a long run lacks.
     dropped: Option<Box<Dropped>>,
-    /// Whether it was made from another history by leaving operations out.
+    /// Whether operations were left out or left unread.
     is_part: bool,
     /// See [`History::has_real_time`].
     pub(crate) lacks_real_time: bool,

@@ -112,6 +112,9 @@ impl Judge<'_> {
         };
         let reading = Reading { options, limit, is_for_programs, parts: Some(&mut parts), record };
         let mut subject = Subject::read(target, self.context, reading, warnings)?;
+        if parts.has_stopped_early() || subject.losses.cut.is_some() {
+            subject.record.history.mark_as_part();
+        }
         let (mut model, mut found) = (None, Vec::new());
         if !subject.record.history.is_empty() {
             let checked = self.check(&mut subject, parts.earlier(), &budget, warnings);

@@ -320,6 +320,11 @@ impl<'a> Parts<'a> {
         }
     }
 
+    /// Whether the reading ended before the end of the file.
+    pub(super) const fn has_stopped_early(&self) -> bool {
+        self.cut.is_some()
+    }
+
     /// Whether only a reading that drops nothing can judge the file.
     pub(super) const fn needs_whole_file(&self) -> bool {
         matches!(self.mistake, Some(Mistake::LateForm))

@@ -12,10 +12,16 @@ impl History {
         self.dropped.as_deref()
     }
 
-    /// Whether no operation was dropped, neither by a run nor while a file was read.
+    /// Whether no operation was dropped or left unread.
     #[doc(hidden)]
     pub const fn is_whole(&self) -> bool {
         !self.is_part && self.dropped.is_none()
+    }
+
+    /// Records that later operations are missing, so that the history is not whole.
+    #[doc(hidden)]
+    pub const fn mark_as_part(&mut self) {
+        self.is_part = true;
     }
 
     /// Number of operations, including [dropped](History::dropped) ones. O(processes).
