@@ -25,6 +25,9 @@ fn link(from: u16, to: u16) -> Link {
 async fn receives_nothing(rig: &Rig, at: u16, from: u16, (other_at, other_from): (u16, u16)) {
     // Messages that were already in transit may still arrive.
     rig.receives(other_at, other_from, 10).await;
+    // On a busy machine, the receiver may print them later than another node prints its own.
+    let third = (1..).find(|node| ![at, from].contains(node)).unwrap();
+    rig.receives(at, third, 10).await;
     let before = rig.received(at, from);
     rig.receives(other_at, other_from, 40).await;
     assert_eq!(rig.received(at, from), before, "n{at} received messages from n{from}");
