@@ -66,14 +66,15 @@ def short(lab: Lab) -> None:
     lab.create_etcd()
     # An election may outlast such short faults, so they spare the leader. The cut comes last:
     # without pre-vote, a follower of etcd that returns from it deposes the leader.
+    # It is skipped unless the killed node is back, which can take seconds on a busy machine.
     cut, kill, pause = (
         {**kind, "targets": "follower", "at": at, "lasts": "3s"}
-        for kind, at in [(CUT, "5s"), (KILL, "1s"), (PAUSE, "1s")]
+        for kind, at in [(CUT, "8s"), (KILL, "1s"), (PAUSE, "1s")]
     )
-    new = lab.run("--nodes 3 --image localhost/no-library:1 --time-limit 9s", kill, cut)
+    new = lab.run("--nodes 3 --image localhost/no-library:1 --time-limit 12s", kill, cut)
     lab.await_etcd()
     before = inside(lab)
-    old = lab.run(f"{EXISTING} --time-limit 9s", pause, cut)
+    old = lab.run(f"{EXISTING} --time-limit 12s", pause, cut)
     new.exits(0)
     old.exits(0)
     assert not lab.items("jobs,pods -l tribunal.run")
