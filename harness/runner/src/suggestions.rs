@@ -126,11 +126,15 @@ pub(crate) fn replay_step(run_id: &str, context: &Context) -> String {
     format!("{} replay {run_id}{}", context.command, store_flag(&context.store))
 }
 
+/// Planted bugs that only one of some thousand random runs reveals.
+const RARE_BUGS: &[&str] = &["match.trust_stale_ack"];
+
 /// Flags of `run` that reveal a planted bug, each with its value if it takes one.
 pub fn bug_flags(system: &System, bug: &BugInfo) -> Vec<String> {
     // The simulator has no TLS. Without faults, a real run finds such a bug within seconds.
     let needs_processes = bug.options.contains(&"tls=on");
-    let (cluster, runs) = if needs_processes { ("process", "1") } else { ("sim", "1000") };
+    let simulations = if RARE_BUGS.contains(&bug.name) { "30000" } else { "1000" };
+    let (cluster, runs) = if needs_processes { ("process", "1") } else { ("sim", simulations) };
     let usual = [
         ("cluster", cluster),
         ("runs", runs),

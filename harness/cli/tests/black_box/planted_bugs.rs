@@ -88,8 +88,21 @@ fn try_listed_commands(share: usize) {
         let command = line.trim().trim_start_matches("tribunal ");
         let command = format!("{command} --seed {seed} --fail-on invalid,harness");
         call(&command).exits(1).prints("INVALID");
-        call(&command.replace(&flag, " ").replace("--runs 1000", "")).exits(0);
+        let once = command.replace("--runs 1000", "").replace("--runs 30000", "");
+        call(&once.replace(&flag, " ")).exits(0);
     }
+}
+
+#[test]
+#[ignore = "takes minutes; the nightly runs it"]
+fn all_listed_commands_of_rare_bugs_have_enough_runs() {
+    let tribunal = Tribunal::new();
+    let listed = tribunal.call(&["list", "bugs"]).exits(0).stdout;
+    let line = listed.lines().find(|line| line.contains("--bug match.trust_stale_ack"));
+    // The first thousand runs from this seed pass.
+    let command = format!("{} --seed 20501", line.expect("it is listed"));
+    let words: Vec<_> = command.split_whitespace().skip(1).collect();
+    tribunal.call(&words).exits(1).prints("INVALID");
 }
 
 #[test]
