@@ -103,7 +103,8 @@ fn a_correct_cluster_is_valid_and_leaves_nothing_running() {
 fn slow_test_a_plan_and_a_schedule_repeat_a_run() {
     let tribunal = Tribunal::new();
     let first = ["run", "--system", "single", "--nemesis", "pause", "--time-limit", "3s"];
-    tribunal.call(&[&first[..], &["--seed", "7"]].concat()).exits(0);
+    // A pass needs ten invocations under the pause, and each idle client makes only one.
+    tribunal.call(&[&first[..], &["--seed", "7", "--concurrency", "40"]].concat()).exits(0);
     let folder = latest(&tribunal);
     let plan = std::fs::read(folder.join("plan.json")).expect("a plan");
     tribunal.call(&["run", "--plan", "latest"]).exits(0);
