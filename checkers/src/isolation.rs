@@ -9,7 +9,8 @@
 //!    the anomalies that need no cycle.
 //! 2. `versions` and `inference` collect the known order of each key's writes.
 //! 3. `dependencies` lists the edges of a level's graph, and `cycle` finds a short cycle in it.
-//! 4. Where the order of writes is open, `visibility` and `order_search` decide it.
+//! 4. Where the order of writes is open, `visibility` and `order_search` decide it. Where lists
+//!    disagree about it, `forks` does.
 //! 5. If the level holds, `execution` says how, and `replay` checks that against the history.
 //! 6. Otherwise `violations` collects one of each anomaly, with the help of `cycle_classes`.
 //!    `proof` verifies every cycle against the history again, and `explanation` words it.
@@ -28,6 +29,7 @@ mod execution;
 mod explanation;
 mod finding;
 mod forbidden;
+mod forks;
 mod graph;
 mod groups;
 mod independent;
@@ -69,7 +71,7 @@ use transactions::Datatype;
 /// with these exceptions. *Causal* takes up to steps × processes. For
 /// *prefix* and the levels that forbid lost updates, the order of writes that no read reveals is
 /// searched for, which is NP-complete; if [`Budget::states`] for each key are not enough, the
-/// verdict is *unknown*.
+/// verdict is *unknown*. The same holds for *read uncommitted*, where lists disagree.
 ///
 /// ```
 /// use tribunal_checkers::{Budget, Checker, Isolation, IsolationLevel, Verdict};

@@ -15,7 +15,7 @@ use super::proof::{Basis, Edge, Proof, Reason, with_next};
 use super::reads::Reads;
 use super::transactions::Transactions;
 use super::versions::Versions;
-use super::{Isolation, order_search, visibility};
+use super::{Isolation, forks, order_search, visibility};
 use crate::count::plural;
 use crate::{Budget, Malformed};
 
@@ -215,6 +215,14 @@ impl<'a> Analysis<'a> {
         let key = |step: u32| self.all.step(step).key;
         let joined = |first: Reason, second: Reason| match (first, second) {
             (Reason::Process, Reason::Process) => Some(Reason::Process),
+            (Reason::Ww { earlier, .. }, Reason::Ww { later, basis: Basis::List(read), .. }) => {
+                let basis = Basis::List(read);
+                self.all.lists_first(read, earlier, later).then_some(Reason::Ww {
+                    earlier,
+                    later,
+                    basis,
+                })
+            }
             (first, Reason::Ww { earlier, later, basis: basis @ Basis::Known }) if is_list => {
                 let leads_to = |write: u32| {
                     let position = |write: u32| self.reads.position[write as usize];
@@ -271,7 +279,12 @@ fn sort_level(dependencies: &Dependencies<'_>, meter: &Meter<'_>) -> Result<Sort
         analysis.orders[level.order as usize].get_or_init(|| sort(&graph_of(dependencies, edges)))
     };
     match base {
-        Base::NothingInvented | Base::ReadUncommitted => Ok(sort(&graph_of(dependencies, edges))),
+        Base::NothingInvented | Base::ReadUncommitted => {
+            match sort(&graph_of(dependencies, edges)) {
+                Ok(order) => forks::sort(dependencies, order, meter),
+                cycle => Ok(cycle),
+            }
+        }
         Base::ReadCommitted => Ok(common().clone()),
         _ if visibility::needs_order(analysis, base) => match common() {
             Ok(order) => visibility::sort(dependencies, order, meter),

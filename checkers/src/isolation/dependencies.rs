@@ -178,6 +178,7 @@ impl<'a> Dependencies<'a> {
 
     /// Edges of a list at read uncommitted, where lists may disagree and may show transactions that
     /// did not commit. The order is known up to the first fork, and all other appends come later.
+    /// `forks` orders the rest.
     fn of_certain_appends(&self, key: u32, take: &mut dyn FnMut(Hop)) {
         let (Analysis { all, reads, .. }, versions) = (self.analysis, self.versions());
         let is_committed = |write: &&u32| self.analysis.commits(all.txn(**write), self.level);

@@ -95,7 +95,7 @@ fn not_judged(level: IsolationLevel) -> Vec<String> {
     let reads = match level.base {
         Base::NothingInvented => Some("anything but the origin of the values that were read"),
         Base::ReadUncommitted => {
-            Some("whether reads are committed and current, and the order of lists that disagree")
+            Some("whether reads are committed and current, and whether the lists of a key agree")
         }
         Base::ReadCommitted => {
             Some("lost updates, and reads that miss writes, even those of their own transaction")

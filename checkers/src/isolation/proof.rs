@@ -1,6 +1,6 @@
 //! Proof of a violation: a cycle of dependencies, and its verification against the history.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::{Completion, ValueId};
 
@@ -17,6 +17,8 @@ use super::transactions::{Datatype, Ending, Origin, Transactions};
 pub(super) enum Basis {
     /// The history shows it: see [`Evidence`].
     Known,
+    /// The list of this read shows it, though other lists of the key may not.
+    List(u32),
     /// The [`Fact`] with this number says so.
     Fact(u32),
     /// The [`Choice`] with this number says so.
@@ -147,6 +149,11 @@ impl Proof {
         refuted.map(|(_, cycle)| &cycle[..]).chain([&self.cycle[..]])
     }
 
+    /// Whether the cycle needs a list beyond its first difference from another one.
+    pub(super) fn needs_fork(&self) -> bool {
+        self.cycle.iter().any(|it| matches!(it.reason, Reason::Ww { basis: Basis::List(_), .. }))
+    }
+
     /// Least severe cycle of all cases. Whichever order the writes had, the system did no better.
     pub(super) fn mildest_cycle(&self) -> &[Edge] {
         let rank = |cycle: &&[Edge]| (Class::of(cycle), std::cmp::Reverse(cycle.len()));
@@ -239,8 +246,14 @@ impl Verifier<'_> {
 
     /// Assumptions under which these edges are a forbidden cycle; `None` if they are not one.
     fn assumptions(&self, cycle: &[Edge], known: &[BTreeSet<u32>]) -> Option<BTreeSet<u32>> {
-        let mut open = BTreeSet::new();
+        let (mut open, mut lists) = (BTreeSet::new(), BTreeMap::new());
         for (edge, next) in with_next(cycle) {
+            // Two lists of one key would make a cycle of their mere disagreement.
+            if let Reason::Ww { basis: Basis::List(read), .. } = edge.reason
+                && *lists.entry(self.analysis.all.step(read).key).or_insert(read) != read
+            {
+                return None;
+            }
             if let Reason::Ww { basis, .. } | Reason::Rw { basis, .. } = edge.reason
                 && let Basis::Choice(number) = basis
             {
@@ -314,6 +327,7 @@ impl Verifier<'_> {
         let is_write = |step| step == INITIAL || self.analysis.all.step(step).is_write;
         let is_ordered = || match basis {
             Basis::Known => self.evidence(earlier, later).is_some(),
+            Basis::List(read) => self.analysis.all.lists_first(read, earlier, later),
             Basis::Fact(number) => self.analysis.facts.get(number as usize).is_some_and(|fact| {
                 (fact.earlier, fact.later) == (earlier, later) && self.follows(fact)
             }),
@@ -327,13 +341,13 @@ impl Verifier<'_> {
     /// Part of the history that shows that `earlier` comes before `later`.
     pub(super) fn evidence(&self, earlier: u32, later: u32) -> Option<Evidence> {
         let Analysis { all, reads, .. } = self.analysis;
-        let (Some(first), second) = (self.written(earlier), all.step(later)) else {
+        if earlier == INITIAL {
             return Some(Evidence::Initial);
-        };
+        }
         if all.datatype == Datatype::List {
-            let read = Some(reads.keys[second.key as usize].longest).filter(|it| *it != NONE)?;
-            let shown = all.list(read).iter().find(|it| [first, second.value].contains(it))?;
-            return (*shown == first).then_some(Evidence::List(read));
+            let read = reads.keys[all.step(later).key as usize].longest;
+            let is_shown = read != NONE && all.lists_first(read, earlier, later);
+            return is_shown.then_some(Evidence::List(read));
         }
         match self.update(later) {
             Some((read, source)) if source == earlier => Some(Evidence::Update(read)),

@@ -210,4 +210,13 @@ impl<'a> Transactions<'a> {
     pub(super) fn list(&self, read: u32) -> &'a [ValueId] {
         self.values.list(self.step(read).value).unwrap_or_default()
     }
+
+    /// Whether `read` returned a list with the append `earlier`, and without `later` before it.
+    /// O(length of the list).
+    pub(super) fn lists_first(&self, read: u32, earlier: u32, later: u32) -> bool {
+        let [step, earlier, later] = [read, earlier, later].map(|it| self.step(it));
+        let first = || self.list(read).iter().find(|it| [earlier.value, later.value].contains(it));
+        let is_result = !step.is_write && step.ending == Ending::Ok;
+        is_result && [earlier.key, later.key] == [step.key; 2] && first() == Some(&earlier.value)
+    }
 }

@@ -54,7 +54,7 @@ pub(super) struct Violations<'a> {
 #[derive(Default)]
 pub(super) struct Cycles {
     pub found: Vec<(IsolationLevel, Proof)>,
-    /// Levels that forbid no cycle of the history.
+    /// Levels that forbid no cycle of the history, or only cycles through lists that disagree.
     pub free: Vec<IsolationLevel>,
     /// As [`Violations::open`].
     pub open: Vec<&'static str>,
@@ -74,6 +74,13 @@ impl<'a> Violations<'a> {
     ) -> Result<Violations<'a>, Obstacle> {
         let mut all = Violations::default();
         let mut cycles = all.climb(analysis, (asked, proof), meter, shared_bytes)?;
+        let is_shown = |level: &IsolationLevel| {
+            analysis.reads.anomalies.forbidden_by(level.base).next().is_some()
+                || cycles.found.iter().any(|(refuted, _)| refuted == level)
+        };
+        let mut levels = listed_levels(analysis, asked).into_iter();
+        let weakest = levels.find(|level| asked.implies(*level) && is_shown(level));
+        let weakest = weakest.expect("invariant: the level itself is refuted");
         meter.bytes.set(shared_bytes);
         if let Err(obstacle) = cycle_classes::complete(analysis, asked, &mut cycles, meter) {
             all.is_stopped |= matches!(obstacle, Obstacle::Stopped);
@@ -85,8 +92,6 @@ impl<'a> Violations<'a> {
                 return Err(Obstacle::Defect(flaw.to_owned()));
             }
         }
-        let weakest = all.refuted.iter().copied().find(|level| asked.implies(*level));
-        let weakest = weakest.expect("invariant: the level itself is refuted");
         let direct = |level: IsolationLevel| {
             let anomalies = analysis.reads.anomalies.forbidden_by(level.base);
             anomalies.map(move |(anomaly, _)| (level, Violation::Direct(anomaly)))
@@ -153,7 +158,11 @@ impl<'a> Violations<'a> {
             }
             match of_asked.take_if(|_| level == asked).unwrap_or_else(|| search(level)) {
                 Ok(Err(proof)) => {
-                    cycles.found.push((level, proof));
+                    // A level that forbids the disagreement itself reports that, which is simpler.
+                    match proof.needs_fork() && asked.base != Base::ReadUncommitted {
+                        true => cycles.free.push(level),
+                        false => cycles.found.push((level, proof)),
+                    }
                     self.refuted.extend(is_open.then_some(level));
                 }
                 Ok(Ok(execution)) => {

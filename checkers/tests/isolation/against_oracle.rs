@@ -6,15 +6,27 @@ use tribunal_history::{Seed, Verdict};
 use crate::oracle::{LEVELS, Level, Oracle, Promises, Rule};
 use crate::oracle_report::report_counts;
 use crate::samples::sample;
-use crate::store::{End, Mode, Shape, record, run};
+use crate::store::{End, Mode, Shape, Txn, record, run};
 use crate::{checker, finding, level};
 
 /// Compares the verdicts on `count` histories of up to `most` transactions.
 fn compare(has_lists: bool, (count, most): (u64, u64), levels: &[Level], promises: Promises) {
-    let mut counts = vec![[0; 2]; levels.len()];
+    let model = if has_lists { "list-append" } else { "rw-register" };
+    let samples = (0..count).map(|number| sample(has_lists, number, most));
+    compare_samples((model, has_lists), samples, levels, promises);
+}
+
+/// Compares the verdicts on these histories. `model` names them in the report.
+pub(crate) fn compare_samples(
+    (model, has_lists): (&str, bool),
+    samples: impl Iterator<Item = Vec<Txn>>,
+    levels: &[Level],
+    promises: Promises,
+) {
+    let (mut count, mut counts) = (0, vec![[0; 2]; levels.len()]);
     let inference = Inference::named(promises.name()).unwrap();
-    for number in 0..count {
-        let txns = sample(has_lists, number, most);
+    for (number, txns) in samples.enumerate() {
+        count += 1;
         let record = record(&txns, has_lists);
         for (&(name, rule, order), counts) in levels.iter().zip(&mut counts) {
             let expected = match Oracle::new(&txns, has_lists, (rule, order), promises).accepts() {
@@ -28,7 +40,6 @@ fn compare(has_lists: bool, (count, most): (u64, u64), levels: &[Level], promise
             counts[1] += u64::from(expected == Verdict::Invalid);
         }
     }
-    let model = if has_lists { "list-append" } else { "rw-register" };
     for ((name, ..), [valid, invalid]) in levels.iter().zip(counts) {
         report_counts(&format!("{model}, {name}, {}", promises.name()), count, valid, invalid);
         assert!(valid > count / 4 && invalid > count / 50, "{name}: {valid} and {invalid}");

@@ -3,6 +3,7 @@
 mod against_oracle;
 mod cut;
 mod every_anomaly;
+mod forks;
 mod golden;
 mod limits;
 mod metamorphic;

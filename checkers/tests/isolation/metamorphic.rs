@@ -4,7 +4,7 @@ use tribunal_checkers::{Checker, IsolationLevel};
 use tribunal_history::Verdict;
 
 use crate::samples::sample;
-use crate::store::{End, Step, Txn, record};
+use crate::store::{End, Txn, record};
 use crate::{checker, findings};
 
 /// Verdict and anomalies at every level.
@@ -20,20 +20,6 @@ fn results(txns: &[Txn], has_lists: bool) -> Vec<(Verdict, Vec<String>)> {
         (found[0].verdict, names)
     };
     IsolationLevel::with_names().map(result).collect()
-}
-
-/// Whether two lists of a key disagree. Read uncommitted judges their order only up to the fork, so
-/// it knows more when one of them is not read.
-fn has_fork(txns: &[Txn]) -> bool {
-    let steps = || txns.iter().filter(|txn| txn.end == End::Ok).flat_map(|txn| &txn.steps);
-    steps().any(|one| {
-        steps().any(|other| match (one, other) {
-            (Step::Read(key, one), Step::Read(same, other)) => {
-                key == same && one.iter().zip(other).any(|(one, other)| one != other)
-            }
-            _ => false,
-        })
-    })
 }
 
 /// The history with a failed copy of one transaction, in a new process and at the same time.
@@ -73,10 +59,8 @@ fn check_relations(count: u64) {
         assert_eq!(results(&with_failure(&txns, chosen), has_lists), before, "{chosen}: {txns:?}");
         let after = results(&with_unknown(&txns, chosen), has_lists);
         for ((level, before), (after, _)) in verdicts().zip(after) {
-            let knows_more =
-                has_lists && !level.implies(IsolationLevel::READ_COMMITTED) && has_fork(&txns);
             let is_worse = before == Verdict::Valid && after == Verdict::Invalid;
-            assert!(!is_worse || knows_more, "{level}, {chosen}: {txns:?}");
+            assert!(!is_worse, "{level}, {chosen}: {txns:?}");
             valid += u64::from(before == Verdict::Valid);
             invalid += u64::from(before == Verdict::Invalid);
         }

@@ -11,6 +11,8 @@
 //!   arbitration, and the oracle tries every set of visible transactions. Biswas and Enea (OOPSLA
 //!   2019) prove their own definitions equivalent to these.
 
+use std::collections::BTreeSet;
+
 use crate::store::{End, Step, Txn};
 
 /// Name of a level, and its definition.
@@ -106,12 +108,15 @@ impl Promises {
 }
 
 /// Search for one level.
+#[derive(Clone)]
 pub(crate) struct Oracle<'a> {
     txns: &'a [Txn],
     has_lists: bool,
     rule: Rule,
     order: Order,
     promises: Promises,
+    /// At read uncommitted, the list that shows the order of each key.
+    shown: Vec<(u64, &'a [i64])>,
 }
 
 /// Committed transaction, and one bit for the place of each transaction that is visible to it.
@@ -148,7 +153,7 @@ impl<'a> Oracle<'a> {
         (rule, order): (Rule, Order),
         promises: Promises,
     ) -> Oracle<'a> {
-        Oracle { txns, has_lists, rule, order, promises }
+        Oracle { txns, has_lists, rule, order, promises, shown: Vec::new() }
     }
 
     pub(crate) fn accepts(&self) -> bool {
@@ -160,6 +165,17 @@ impl<'a> Oracle<'a> {
         };
         if !self.txns.iter().flat_map(reads).all(is_real) {
             return false;
+        }
+        // Read uncommitted allows lists that disagree, but each of them shows an order of its key.
+        let is_open = |key: &u64| self.shown.iter().all(|(other, _)| other != key);
+        let lists = self.txns.iter().flat_map(reads).map(|(_, key, list)| (key, list));
+        if self.has_lists
+            && self.rule == Rule::Uncommitted
+            && let Some(key) = lists.clone().map(|(key, _)| key).find(is_open)
+        {
+            return lists.filter(|it| it.0 == key).collect::<BTreeSet<_>>().into_iter().all(|it| {
+                Oracle { shown: [&self.shown[..], &[it]].concat(), ..self.clone() }.accepts()
+            });
         }
         let unknown: Vec<usize> =
             (0..self.txns.len()).filter(|txn| self.txns[*txn].end == End::Info).collect();
@@ -203,19 +219,14 @@ impl<'a> Oracle<'a> {
         counts && first.end == End::Ok && first.completed < second.invoked
     }
 
-    /// Whether the lists show an append of `later` after one of `earlier`: some list has the
-    /// earlier element, no list differs from it up to there, and the later element is not before.
+    /// Whether a list shows an append of `later` after one of `earlier`: it has the earlier
+    /// element, and the later element is not before.
     fn overwrites(&self, later: &Txn, earlier: &Txn) -> bool {
-        let shows = |(key, element): (u64, i64)| {
-            let lists = self.txns.iter().flat_map(reads).filter(move |read| read.1 == key);
-            let up_to =
-                |list: &'a [i64]| Some(&list[..=list.iter().position(|it| *it == element)?]);
-            lists.clone().filter_map(|(.., list)| up_to(list)).any(|start| {
-                lists.clone().all(|(.., list)| list.iter().zip(start).all(|(one, two)| one == two))
-                    && written(&later.steps, key).any(|value| !start.contains(&value))
-            })
-        };
-        self.has_lists && self.rule == Rule::Uncommitted && writes(earlier).any(shows)
+        self.shown.iter().any(|&(key, list)| {
+            let up_to = |element| Some(&list[..=list.iter().position(|it| *it == element)?]);
+            let mut starts = written(&earlier.steps, key).filter_map(up_to);
+            starts.any(|start| written(&later.steps, key).any(|value| !start.contains(&value)))
+        })
     }
 
     /// Value of a key after these steps.

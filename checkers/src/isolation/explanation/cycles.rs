@@ -131,15 +131,18 @@ fn sentence(say: &Speaker<'_>, verifier: &Verifier<'_>, edge: &Edge) -> String {
 
 /// End of a sentence that says how the order of two versions is known.
 fn why(say: &Speaker<'_>, verifier: &Verifier<'_>, versions: (u32, u32), basis: Basis) -> String {
+    let all = &say.analysis.all;
+    let as_listed = |read: u32| {
+        let (list, element) = (all.list(read), all.step(versions.0).value);
+        let length = list.iter().position(|it| *it == element).map_or(list.len(), |at| at + 1);
+        format!(", as the list that {} read shows", say.who(say.first_read_like(read, length)))
+    };
     match basis {
+        Basis::List(read) => as_listed(read),
         Basis::Choice(number) => format!(", by ({})", number + 1),
         Basis::Fact(number) => format!(": {}", say.fact(&say.analysis.facts[number as usize])),
         Basis::Known => match verifier.evidence(versions.0, versions.1) {
-            Some(Evidence::List(read)) => {
-                let length = say.analysis.reads.position[versions.0 as usize] as usize + 1;
-                let read = say.first_read_like(read, length.min(say.analysis.all.list(read).len()));
-                format!(", as the list that {} read shows", say.who(read))
-            }
+            Some(Evidence::List(read)) => as_listed(read),
             Some(Evidence::Update(read)) => format!(", which {} had read", say.who(read)),
             Some(Evidence::FirstChain) => {
                 ", since only updates lead from the initial value to the earlier one".to_owned()

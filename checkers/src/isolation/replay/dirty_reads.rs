@@ -10,7 +10,8 @@ use crate::isolation::transactions::{Datatype, Ending};
 
 impl Replay<'_> {
     /// Every value that was read from the key was written to it, and is in its list once. At read
-    /// uncommitted the commits also agree with the lists, as far as these agree with each other.
+    /// uncommitted the commits also agree with the committed elements of the lists, as far as these
+    /// agree with each other.
     pub(super) fn check_dirty_reads(&self, key: u32) -> Result<(), Obstacle> {
         let all = self.all;
         let steps = || all.by_key.get(key).iter().map(|number| (*number, all.step(*number)));
@@ -23,8 +24,9 @@ impl Replay<'_> {
         writes.dedup_by_key(|(value, _)| *value);
         let find = |value: &ValueId| writes.binary_search_by_key(value, |(it, _)| *it).ok();
         let mut listed_by = vec![NONE; writes.len()];
-        // Longest list with which no read disagrees, and whether two lists differ after it.
-        let (mut agreed, mut is_forked): (&[ValueId], bool) = (&[], false);
+        // Committed elements with which no read disagrees, and whether two lists differ after them.
+        let (mut agreed, mut is_forked) = (Vec::new(), false);
+        let mut checked: &[ValueId] = &[];
         for (read, step) in steps().filter(|(_, it)| !it.is_write && it.ending == Ending::Ok) {
             if all.datatype == Datatype::Register {
                 let is_written = step.value == all.initial || find(&step.value).is_some();
@@ -32,24 +34,30 @@ impl Replay<'_> {
                 continue;
             }
             let list = all.list(read);
-            if agreed.starts_with(list) {
+            if checked.starts_with(list) {
                 continue;
             }
-            for value in list {
-                let last = find(value).map(|it| std::mem::replace(&mut listed_by[it], read));
+            checked = list;
+            let mut committed = Vec::new();
+            for place in list.iter().map(find) {
+                let last = place.map(|it| std::mem::replace(&mut listed_by[it], read));
                 let is_new = last.is_some_and(|last| last != read);
                 self.require(is_new, step.txn, "reads an element more often than it was written")?;
+                committed.extend(place.filter(|it| writes[*it].1 != NONE));
             }
-            let common = agreed.iter().zip(list).take_while(|(one, other)| one == other).count();
-            is_forked |= common < agreed.len();
-            agreed = if is_forked { &agreed[..common] } else { list };
+            let common = agreed.iter().zip(&committed).take_while(|(one, two)| one == two).count();
+            if common < committed.len() {
+                is_forked |= common < agreed.len();
+                committed.truncate(if is_forked { common } else { usize::MAX });
+                agreed = committed;
+            }
         }
         if self.base == Base::NothingInvented {
             return Ok(());
         }
         let mut places: Vec<u32> = writes.iter().map(|(_, place)| *place).collect();
         let mut last = 0;
-        for listed in agreed.iter().filter_map(find) {
+        for listed in agreed {
             let place = std::mem::replace(&mut places[listed], NONE);
             last = self.after(last, place)?;
         }
