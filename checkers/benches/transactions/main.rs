@@ -1,4 +1,5 @@
-//! Benchmark of strict serializability: `cargo bench -p tribunal-checkers --bench transactions`.
+//! Benchmark of strict serializability:
+//! `cargo bench -p tribunal-checkers -F benchmarks --bench transactions`.
 //!
 //! The histories are in memory, so the times cover only the checks. The peer judges the whole
 //! database as one linearizable object, which is the same property. Numbers as arguments replace
