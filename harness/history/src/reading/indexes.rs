@@ -23,6 +23,10 @@ impl Indexes {
             return true;
         }
         self.ranges.extend(self.highest);
+        if self.highest.is_some_and(|(_, last)| last < index) {
+            self.highest = Some((index, index));
+            return true;
+        }
         let is_new = self.add_to_ranges(index);
         self.highest = self.ranges.pop_last();
         is_new

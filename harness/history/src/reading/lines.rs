@@ -20,6 +20,11 @@ pub(super) trait LineReader {
         source: &mut Source<'_>,
         to: &mut Assembler,
     ) -> Result<(), ReadError>;
+
+    /// Consumes some of the next lines without copying them, if the format has a parser for that.
+    fn take_buffered(&mut self, _: &mut Source<'_>, _: &mut Assembler) -> Result<(), ReadError> {
+        Ok(())
+    }
 }
 
 /// Passes each line to `reader`. An error in a last line without a line feed only means that
@@ -40,6 +45,12 @@ pub(super) fn each_line<R: LineReader>(
             reader.take(&mut parsed, source, assembler)?;
             source.entries = parsed;
             continue;
+        }
+        if has_block.is_ok() {
+            reader.take_buffered(source, assembler)?;
+            if source.line() > number {
+                continue;
+            }
         }
         let is_finished = match has_block.and_then(|_| take_line(source, &mut line)) {
             Ok(Some(is_finished)) => is_finished,

@@ -20,7 +20,7 @@ use crate::{EventKind, ValueId};
 const ABORTED: i64 = -1;
 
 /// One line of the file.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Step {
     is_write: bool,
     key: i64,
@@ -69,14 +69,18 @@ fn usual_line(bytes: &[u8; 48]) -> Option<(Step, u32)> {
 
 /// Parses the steps at the start of a block.
 pub(super) fn parse_block(Block { bytes, length, entries }: &mut Block) {
+    parse(&bytes[..*length], &mut entries.steps);
+}
+
+/// Replaces `steps` by those of the first lines, each with the length of its line.
+fn parse(mut rest: &[u8], steps: &mut Vec<(Step, u32)>) {
     let any_line = |rest: &[u8]| {
         let end = rest.iter().position(|byte| *byte == b'\n')?;
         Some((step(&rest[..end])?, end as u32 + 1))
     };
-    entries.steps.clear();
-    let mut rest = &bytes[..*length];
+    steps.clear();
     while let Some(line) = rest.first_chunk().and_then(usual_line).or_else(|| any_line(rest)) {
-        entries.steps.push(line);
+        steps.push(line);
         rest = &rest[line.1 as usize..];
     }
 }
@@ -102,6 +106,7 @@ struct Plume {
     begun: Indexes,
     /// Reused memory.
     ids: Vec<ValueId>,
+    steps: Vec<(Step, u32)>,
 }
 
 impl LineReader for Plume {
@@ -125,8 +130,31 @@ impl LineReader for Plume {
         source: &mut Source<'_>,
         to: &mut Assembler,
     ) -> Result<(), ReadError> {
+        self.take_steps(&parsed.steps, source, to)
+    }
+
+    fn take_buffered(
+        &mut self,
+        source: &mut Source<'_>,
+        to: &mut Assembler,
+    ) -> Result<(), ReadError> {
+        let mut steps = std::mem::take(&mut self.steps);
+        parse(source.buffered(), &mut steps);
+        let taken = self.take_steps(&steps, source, to);
+        self.steps = steps;
+        taken
+    }
+}
+
+impl Plume {
+    fn take_steps(
+        &mut self,
+        steps: &[(Step, u32)],
+        source: &mut Source<'_>,
+        to: &mut Assembler,
+    ) -> Result<(), ReadError> {
         let (mut length, mut lines) = (0, 0);
-        for &(step, bytes) in &parsed.steps {
+        for &(step, bytes) in steps {
             match self.push(step, source.line() + lines, to) {
                 Err(ReadError::Line { line, column, reason }) => {
                     to.reject(line, column, &reason)?
@@ -143,9 +171,7 @@ impl LineReader for Plume {
         }
         Ok(())
     }
-}
 
-impl Plume {
     #[inline(always)]
     fn push(&mut self, step: Step, line: u64, to: &mut Assembler) -> Result<(), ReadError> {
         if step.transaction == ABORTED {
@@ -199,4 +225,28 @@ fn add(
     let kind = if first.transaction == ABORTED { EventKind::Fail } else { EventKind::Ok };
     let steps = values.add_steps(ids);
     assembler.add_transaction(*line, first.session, kind, steps)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Seed;
+
+    #[test]
+    fn the_parser_of_usual_lines_agrees_with_the_general_one() {
+        let (mut random, mut usual) = (Seed(1).random(), 0);
+        for _ in 0..20_000 {
+            let [key, value, session, txn] = [(); 4].map(|()| {
+                let digits = random.between(1, 9) as u32;
+                random.below(10_u64.pow(digits))
+            });
+            let mut bytes = format!("w({key},{value},{session},{txn})\n{:48}", "").into_bytes();
+            bytes[random.below(48) as usize] = *random.pick(b"rw(),-+ 09/:\r\n").unwrap();
+            let Some((found, length)) = bytes.first_chunk().and_then(usual_line) else { continue };
+            let line = bytes.split_inclusive(|byte| *byte == b'\n').next().unwrap();
+            assert_eq!((step(line), line.len()), (Some(found), length as usize));
+            usual += 1;
+        }
+        assert!(usual > 2_000, "{usual}");
+    }
 }

@@ -31,7 +31,8 @@ impl Judge<'_> {
     /// Gives the functions and values of another tool's history their likeliest meaning, and
     /// adds to [`Subject::shown`].
     pub(super) fn interpret(&self, subject: &mut Subject) -> Reading {
-        if !subject.is_foreign {
+        // Values have one meaning in our own files, and in Plume's format.
+        if !subject.is_foreign || subject.hints.is_plume {
             return Reading::default();
         }
         drop_crashes(subject);

@@ -84,6 +84,7 @@ pub(super) struct Hints {
     pub has_only_completions: bool,
     pub has_other_answers: bool,
     pub misnamed_key: Option<&'static str>,
+    pub is_plume: bool,
 }
 
 impl Subject {
@@ -119,9 +120,14 @@ impl Subject {
         };
         let (format, is_foreign) = (notes.format, !parsed.is_ours);
         let reading::Notes {
-            has_only_completions, has_other_answers, misnamed_key, dropped, ..
+            has_only_completions,
+            has_other_answers,
+            misnamed_key,
+            is_plume,
+            dropped,
+            ..
         } = *notes;
-        let hints = Hints { has_only_completions, has_other_answers, misnamed_key };
+        let hints = Hints { has_only_completions, has_other_answers, misnamed_key, is_plume };
         let notes = notes.describe(parsed.history.len());
         let record = Record { history: parsed.history, faults: parsed.faults, ..Record::default() };
         let lines = Some(parsed.lines);
