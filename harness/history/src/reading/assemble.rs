@@ -46,7 +46,7 @@ pub(super) struct Assembler {
     pub(super) part_end: usize,
     /// Whether transactions may have [plain steps](Values::add_step).
     pub(super) has_plain_steps: bool,
-    options: ReadOptions,
+    pub(super) options: ReadOptions,
     warnings: Vec<String>,
     /// Line of each event.
     lines: Vec<u32>,

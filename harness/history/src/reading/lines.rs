@@ -21,6 +21,11 @@ pub(super) trait LineReader {
         to: &mut Assembler,
     ) -> Result<(), ReadError>;
 
+    /// Whether it has read lines that the assembler has not got yet.
+    fn holds_lines(&self) -> bool {
+        false
+    }
+
     /// Consumes some of the next lines without copying them, if the format has a parser for that.
     fn take_buffered(&mut self, _: &mut Source<'_>, _: &mut Assembler) -> Result<(), ReadError> {
         Ok(())
@@ -65,7 +70,9 @@ pub(super) fn each_line<R: LineReader>(
             }
         };
         match reader.read(&line, number, assembler) {
-            Err(ReadError::Line { line, .. }) if !is_finished && assembler.has_begun() => {
+            Err(ReadError::Line { line, .. })
+                if !is_finished && (assembler.has_begun() || reader.holds_lines()) =>
+            {
                 assembler.cut(format!("line {line} is unfinished and was cut"));
             }
             Err(ReadError::Line { line, column, reason }) => {

@@ -91,6 +91,10 @@ pub(super) fn read_plume(
     assembler: &mut Assembler,
     judge: &mut Option<&mut dyn PartJudge>,
 ) -> Result<(), ReadError> {
+    if assembler.options.keyed {
+        let reason = "Plume's format has no independent keys; leave out --keyed".to_owned();
+        return Err(ReadError::Line { line: source.line(), column: None, reason });
+    }
     assembler.notes.is_plume = true;
     let mut plume = Plume::default();
     each_line(source, assembler, judge, &mut plume)?;
@@ -131,6 +135,10 @@ impl LineReader for Plume {
         to: &mut Assembler,
     ) -> Result<(), ReadError> {
         self.take_steps(&parsed.steps, source, to)
+    }
+
+    fn holds_lines(&self) -> bool {
+        !self.open.is_empty()
     }
 
     fn take_buffered(

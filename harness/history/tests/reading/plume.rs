@@ -45,3 +45,16 @@ fn transactions_of_alternating_sessions_keep_their_lines() {
     let places = history.events().iter().step_by(2).map(|it| history.clock().instant(it.time));
     assert_eq!(places.collect::<Vec<_>>(), ["line 2", "line 1", "line 4"]);
 }
+
+#[test]
+fn a_cut_in_the_first_transactions_is_no_error() {
+    let parsed = read("w(1,1,0,0)\nr(1,1,1,1)\nr(1,").unwrap();
+    assert_eq!((parsed.is_cut, parsed.history.len()), (true, 4));
+}
+
+#[test]
+fn independent_keys_are_refused() {
+    let options = ReadOptions { keyed: true, ..ReadOptions::default() };
+    let error = read_literally(&b"w(1,1,0,0)\n"[..], &options, &|| false).unwrap_err();
+    assert!(error.to_string().contains("leave out --keyed"), "{error}");
+}
