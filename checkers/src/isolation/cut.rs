@@ -59,11 +59,10 @@ impl Cut {
     }
 }
 
-/// Place of a step among those on its key; `None` if it orders nothing.
+/// Place of a step among those on its key, whose lists agree; `None` if it orders nothing.
 fn rank(all: &Transactions<'_>, reads: &Reads, number: u32) -> Option<u32> {
     let (step, position) = (all.step(number), reads.position[number as usize]);
     match (step.is_write, step.ending) {
-        _ if reads.keys[step.key as usize].fork != NONE => Some(UNORDERED),
         (true, _) if position != NONE => Some(2 * position + 1),
         (true, Ending::Ok | Ending::Info) => Some(UNORDERED),
         (false, Ending::Ok) => Some(2 * all.list(number).len() as u32),
@@ -84,8 +83,15 @@ fn rest(all: &Transactions<'_>, reads: &Reads, recent: u32) -> Vec<bool> {
     waiting.extend(all.each_step().filter(|it| is_in_use[it.key as usize]).map(|it| it.txn));
     // For each key, rank and transaction of the steps that are not yet known to be of the rest.
     let mut ranked = vec![Vec::new(); all.keys.len()];
+    let mut is_unordered: Vec<bool> = reads.keys.iter().map(|key| key.fork != NONE).collect();
+    // A retry is judged as one only while its failed attempt stays in the history.
+    reads.retries.iter().for_each(|retry| is_unordered[all.step(*retry).key as usize] = true);
+    let rank = |step: u32| match is_unordered[all.step(step).key as usize] {
+        true => Some(UNORDERED),
+        false => rank(all, reads, step),
+    };
     for (number, step) in (0..).zip(all.each_step()).filter(|(_, it)| !is_in_use[it.key as usize]) {
-        ranked[step.key as usize].extend(rank(all, reads, number).map(|rank| (rank, step.txn)));
+        ranked[step.key as usize].extend(rank(number).map(|rank| (rank, step.txn)));
     }
     ranked.iter_mut().for_each(|steps: &mut Vec<(u32, u32)>| steps.sort_unstable());
     let (mut is_in_rest, mut first_later) = (vec![false; all.calls.len()], all.len());
@@ -98,7 +104,7 @@ fn rest(all: &Transactions<'_>, reads: &Reads, recent: u32) -> Vec<bool> {
             waiting.push(first_later);
         }
         for step in all.steps_of(txn) {
-            let Some(own) = rank(all, reads, step) else { continue };
+            let Some(own) = rank(step) else { continue };
             let of_key = &mut ranked[all.step(step).key as usize];
             let earlier = of_key.partition_point(|(rank, _)| *rank <= own && *rank != UNORDERED);
             waiting.extend(of_key.drain(earlier..).map(|(_, txn)| txn));

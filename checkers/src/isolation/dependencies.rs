@@ -182,19 +182,36 @@ impl<'a> Dependencies<'a> {
     fn of_certain_appends(&self, key: u32, take: &mut dyn FnMut(Hop)) {
         let (Analysis { all, reads, .. }, versions) = (self.analysis, self.versions());
         let is_committed = |write: &&u32| self.analysis.commits(all.txn(**write), self.level);
-        let is_ordered =
-            |write: &&u32| reads.position[**write as usize] < reads.keys[key as usize].fork;
+        let lengths = all.results_of(key).map(|read| all.list_of_others(read).len() as u32);
+        let shown = lengths.max().unwrap_or(0).min(reads.keys[key as usize].fork);
+        let is_ordered = |write: &&u32| reads.position[**write as usize] < shown;
+        let listed = versions.listed(key).iter().filter(is_ordered).filter(is_committed);
+        let appends = all.by_key.get(key).iter().filter(|step| all.step(**step).is_write);
+        let others = appends.filter(|write| !is_ordered(write)).filter(is_committed);
+        self.of_dirty_list(listed, others, Basis::Known, take);
+    }
+
+    /// Edges that a list shows at read uncommitted: its committed appends are in order, and the
+    /// `others` follow. The element of a retry may be that of the failed attempt, so it shows no
+    /// append to be later.
+    pub(super) fn of_dirty_list<'s>(
+        &self,
+        listed: impl Iterator<Item = &'s u32>,
+        others: impl Iterator<Item = &'s u32>,
+        basis: Basis,
+        take: &mut dyn FnMut(Hop),
+    ) {
         let mut last = None;
-        for &later in versions.listed(key).iter().filter(is_ordered).filter(is_committed) {
-            if let Some(earlier) = last.replace(later) {
-                self.direct(Reason::Ww { earlier, later, basis: Basis::Known }, take);
+        for &later in listed {
+            if let Some(earlier) = last {
+                self.direct(Reason::Ww { earlier, later, basis }, take);
+            }
+            if !self.analysis.reads.is_retry(later) {
+                last = Some(later);
             }
         }
         let Some(earlier) = last else { return };
-        let appends = all.by_key.get(key).iter().filter(|step| all.step(**step).is_write);
-        for &later in appends.filter(|write| !is_ordered(write)).filter(is_committed) {
-            self.direct(Reason::Ww { earlier, later, basis: Basis::Known }, take);
-        }
+        others.for_each(|&later| self.direct(Reason::Ww { earlier, later, basis }, take));
     }
 
     /// Edges from the known order of a key's versions. `successor` gets the next version of each.

@@ -10,7 +10,7 @@ use super::inference::{Fact, Rule};
 use super::level::IsolationLevel;
 use super::proof::Verifier;
 use super::reads::INITIAL;
-use super::transactions::{Datatype, Ending, Origin};
+use super::transactions::{Datatype, Origin};
 use super::violations::Violation;
 use crate::excerpt::excerpt;
 use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
@@ -211,15 +211,14 @@ impl<'a> Speaker<'a> {
     }
 
     /// Read that ended first among those whose lists begin with the first `length` elements of the
-    /// list of `read`. It shows the same as a later one, closer to the cause.
-    fn first_read_like(&self, read: u32, length: usize) -> u32 {
+    /// list of `read`. It shows the same as a later one, closer to the cause. With `of_others`, a
+    /// list counts without the last appends of its own transaction.
+    fn first_read_like(&self, read: u32, length: usize, of_others: bool) -> u32 {
         let all = &self.analysis.all;
         let beginning = &all.list(read)[..length];
-        let is_like = |other: &u32| {
-            let step = all.step(*other);
-            !step.is_write && step.ending == Ending::Ok && all.list(*other).starts_with(beginning)
-        };
-        let reads = all.by_key.get(all.step(read).key).iter().copied().filter(is_like);
+        let list = |read| if of_others { all.list_of_others(read) } else { all.list(read) };
+        let reads =
+            all.results_of(all.step(read).key).filter(|it| list(*it).starts_with(beginning));
         reads.min_by_key(|other| all.call(all.txn(*other)).completed).unwrap_or(read)
     }
 

@@ -215,10 +215,14 @@ fn details(analysis: &Analysis<'_>, level: IsolationLevel, all: &Violations<'_>)
     let names = |levels: &[IsolationLevel]| {
         levels.iter().map(|level| level.name()).collect::<Vec<_>>().join(", ")
     };
+    let history = analysis.all.history;
     let holding = match &all.holding[..] {
         [] => "none".to_owned(),
-        levels if analysis.all.history.is_whole() => names(levels),
-        _ => "not known, because only a part of the history was judged at other levels".to_owned(),
+        _ if !history.is_whole() => {
+            "not known, because only a part of the history was judged at other levels".to_owned()
+        }
+        levels if history.events().iter().all(|event| event.key.is_nil()) => names(levels),
+        levels => format!("{}, for this independent key alone", names(levels)),
     };
     let mut lines = vec![
         format!("anomalies: {}", anomalies.join(", ")),

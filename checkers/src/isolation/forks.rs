@@ -3,7 +3,8 @@
 //!
 //! The level allows lists that disagree, but each list shows an order of its key: its committed
 //! elements, and after them all other committed appends. A history is invalid if one list of each
-//! key gives a cycle. So a further read can only add violations.
+//! key gives a cycle. So a further read can only add violations. The exceptions are in
+//! `docs/design/transaction-rules.md`, under *Lists at read uncommitted*.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,8 +16,7 @@ use super::decide::{self, Edges, Meter, Obstacle, Sorted, graph_of};
 use super::dependencies::{Dependencies, Hop};
 use super::graph::Graph;
 use super::groups::NONE;
-use super::proof::{Basis, Proof, Reason};
-use super::transactions::Ending;
+use super::proof::{Basis, Proof};
 
 /// Upper bound of the memory for an edge, with its copies in graphs.
 const HOP_BYTES: u64 = 96;
@@ -70,15 +70,13 @@ impl Fork {
         let steps = all.by_key.get(key).iter().copied();
         let is_committed = |step: &u32| analysis.commits(all.txn(*step), dependencies.level);
         let appends: Vec<u32> =
-            steps.clone().filter(|step| all.step(*step).is_write).filter(is_committed).collect();
+            steps.filter(|step| all.step(*step).is_write).filter(is_committed).collect();
         // Each append, with the last read whose list had it.
         let mut by_value: BTreeMap<_, _> =
             appends.iter().map(|append| (all.step(*append).value, (*append, NONE))).collect();
-        let is_read =
-            |step: &u32| !all.step(*step).is_write && all.step(*step).ending == Ending::Ok;
         let mut branches = Vec::new();
-        for read in steps.filter(is_read) {
-            let list = all.list(read);
+        for read in all.results_of(key) {
+            let list = all.list_of_others(read);
             meter.pass(list.len() as u64)?;
             let listed = list.iter().filter_map(|value| {
                 let (append, listed_by) = by_value.get_mut(value)?;
@@ -98,13 +96,9 @@ impl Fork {
 
     /// Passes the edges of a branch to `take`: at most one for each append of the key.
     fn edges(&self, branch: &Branch, dependencies: &Dependencies<'_>, take: &mut dyn FnMut(Hop)) {
-        let basis = Basis::List(branch.read);
-        let mut add =
-            |earlier, later| dependencies.direct(Reason::Ww { earlier, later, basis }, take);
-        branch.appends.windows(2).for_each(|pair| add(pair[0], pair[1]));
-        let Some(&last) = branch.appends.last() else { return };
         let listed: BTreeSet<u32> = branch.appends.iter().copied().collect();
-        self.appends.iter().filter(|it| !listed.contains(it)).for_each(|later| add(last, *later));
+        let others = self.appends.iter().filter(|it| !listed.contains(it));
+        dependencies.of_dirty_list(branch.appends.iter(), others, Basis::List(branch.read), take);
     }
 }
 

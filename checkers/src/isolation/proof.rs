@@ -335,7 +335,22 @@ impl Verifier<'_> {
                 (it.first, it.second) == (self.chain_start(earlier), self.chain_start(later))
             }),
         };
-        earlier != later && is_write(earlier) && is_write(later) && is_ordered()
+        let are_writes = earlier != later && is_write(earlier) && is_write(later);
+        are_writes && is_ordered() && !self.may_be_tentative(earlier, basis)
+    }
+
+    /// Whether lists at read uncommitted may show an append at another place than that of its
+    /// commit: as the element of a failed attempt, or only to its own transaction.
+    fn may_be_tentative(&self, append: u32, basis: Basis) -> bool {
+        let Analysis { all, reads, .. } = self.analysis;
+        let shows = |read: u32| all.list_of_others(read).contains(&all.step(append).value);
+        match basis {
+            _ if self.level.base != Base::ReadUncommitted => false,
+            Basis::Fact(_) | Basis::Choice(_) => false,
+            _ if reads.is_retry(append) => true,
+            Basis::List(read) => !shows(read),
+            Basis::Known => !all.results_of(all.step(append).key).any(shows),
+        }
     }
 
     /// Part of the history that shows that `earlier` comes before `later`.

@@ -34,6 +34,9 @@ pub(super) struct Reads {
     pub also_seen: Vec<(u32, u32)>,
     /// Version that was read and last write of each transaction in a lost update, sorted.
     pub lost: Vec<(u32, u32)>,
+    /// Appends of a value that a transaction appended which had failed before, sorted. A dirty read
+    /// of the value may have seen either.
+    pub retries: Vec<u32>,
     /// Writes after which their transaction writes the same key again.
     intermediate: Bits,
     /// Writes, each with the last write of the first transaction that read it and wrote the key.
@@ -72,6 +75,7 @@ struct Columns {
 struct Share {
     also_seen: Vec<(u32, u32)>,
     lost: Vec<(u32, u32)>,
+    retries: Vec<u32>,
     updates: Vec<(u32, u32)>,
     keys: Vec<KeyReads>,
     /// Transactions of unknown outcome that a read saw.
@@ -115,6 +119,7 @@ impl Reads {
             source: columns.source.into_numbers(),
             also_seen: Vec::new(),
             lost: Vec::new(),
+            retries: Vec::new(),
             intermediate: columns.intermediate,
             updates: Vec::new(),
             position: columns.position.into_numbers(),
@@ -126,13 +131,20 @@ impl Reads {
             let share = share?;
             reads.also_seen.extend(share.also_seen);
             reads.lost.extend(share.lost);
+            reads.retries.extend(share.retries);
             reads.updates.extend(share.updates);
             reads.keys.extend(share.keys);
             share.seen.iter().for_each(|txn| reads.committed[*txn as usize] = true);
             reads.anomalies.extend(share.anomalies);
         }
         reads.lost.sort_unstable();
+        reads.retries.sort_unstable();
         Ok(reads)
+    }
+
+    /// Whether the append is one of [`Reads::retries`].
+    pub(super) fn is_retry(&self, append: u32) -> bool {
+        self.retries.binary_search(&append).is_ok()
     }
 
     /// Whether the read is part of a lost update.
@@ -187,6 +199,7 @@ impl Resolver<'_> {
         self.fetch(steps);
         self.index_writes(steps)?;
         if all.datatype == Datatype::List {
+            self.find_retries();
             self.order_appends(steps);
         }
         for own in steps.chunk_by(|one, other| all.txn(*one) == all.txn(*other)) {
@@ -223,6 +236,15 @@ impl Resolver<'_> {
         let Some(write) = repeated.or(rewritten) else { return Ok(()) };
         let wanted = "writes of values that no other write gives to the same key";
         Err(bad_argument(all.call(all.txn(write)), all.values, wanted))
+    }
+
+    fn find_retries(&mut self) {
+        let call = |write: &(ValueId, Ending, u32)| self.all.call(self.all.txn(write.2));
+        for same in self.writes.chunk_by(|one, other| one.0 == other.0) {
+            if same[1..].iter().any(|failed| call(failed).completed < call(&same[0]).invoked) {
+                self.share.retries.push(same[0].2);
+            }
+        }
     }
 
     #[inline(always)]

@@ -211,6 +211,22 @@ impl<'a> Transactions<'a> {
         self.values.list(self.step(read).value).unwrap_or_default()
     }
 
+    /// List of a read without the earlier appends of its own transaction at the end. A store may
+    /// add these to an old snapshot, and order them only when they commit. O(steps of the reader).
+    pub(super) fn list_of_others(&self, read: u32) -> &'a [ValueId] {
+        let own = self.steps_on(self.txn(read), self.step(read).key).iter().rev();
+        let earlier = own.filter(|step| **step < read).map(|step| self.step(*step));
+        earlier.filter(|step| step.is_write).fold(self.list(read), |list, append| {
+            list.strip_suffix(&[append.value]).unwrap_or(list)
+        })
+    }
+
+    /// Reads of a key that have a result.
+    pub(super) fn results_of(&self, key: u32) -> impl Iterator<Item = u32> {
+        let steps = self.by_key.get(key).iter().copied();
+        steps.filter(|step| !self.step(*step).is_write && self.step(*step).ending == Ending::Ok)
+    }
+
     /// Whether `read` returned a list with the append `earlier`, and without `later` before it.
     /// O(length of the list).
     pub(super) fn lists_first(&self, read: u32, earlier: u32, later: u32) -> bool {

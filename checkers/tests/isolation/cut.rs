@@ -79,6 +79,14 @@ fn many_short_histories_keep_their_verdicts() {
 }
 
 #[test]
+fn a_failed_attempt_stays_as_long_as_its_retry() {
+    let script =
+        "0 fail [append 1 1]\nthen\n0 ok [append 1 1] [append 2 1]\nthen\n0 ok [r 2 [1]]\n";
+    let cut = Cut::of(&crate::record(&crate::golden::log(script)).history, 4).unwrap();
+    assert_eq!(cut.is_dropped, [false; 6]);
+}
+
+#[test]
 fn most_of_a_long_history_is_past_unless_lists_disagree() {
     for (number, mode) in (0..).zip(Mode::ALL).filter(|(_, mode)| mode.promise().is_some()) {
         let shape = Shape { mode, has_lists: true, transactions: 1_000, clients: 5, keys: 3 };

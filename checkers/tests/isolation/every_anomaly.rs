@@ -80,6 +80,16 @@ fn two_anomalies_of_the_same_transactions_are_both_found() {
 }
 
 #[test]
+fn levels_that_hold_for_one_independent_key_say_so() {
+    let log = "0 :invoke :txn [7 [[r 1 nil]]]\n0 :ok :txn [7 [[r 1 [1]]]]\n\
+               0 :invoke :txn [7 [[append 1 1]]]\n0 :fail :txn [7 [[append 1 1]]]\n";
+    let found = findings(checker(true, IsolationLevel::READ_COMMITTED), &record(log));
+    let line =
+        "strongest levels that hold: strong-read-uncommitted, for this independent key alone";
+    assert!(found[0].details.iter().any(|it| it == line), "{:?}", found[0].details);
+}
+
+#[test]
 fn a_cycle_that_needs_real_time_is_found_beside_others() {
     let script = "0 ok [append 1 1]\n1 ok [append 2 1]\nthen\n0 ok [r 1 []]\n2 ok [r 2 []]\n";
     let found = names(true, IsolationLevel::STRICT_SERIALIZABLE, "initial-state", script);

@@ -9,22 +9,32 @@ use crate::against_oracle::compare_samples;
 use crate::golden::log;
 use crate::oracle::{LEVELS, Promises, Rule};
 use crate::store::{End, Step, Txn};
-use crate::{checker, finding, findings, record};
+use crate::{checker, finding, findings, level, record};
 
 const UNCOMMITTED: IsolationLevel = IsolationLevel::READ_UNCOMMITTED;
 
-/// Up to six writers on four keys, and a reader whose lists lack some elements or swap them.
+/// Up to six writers on four keys, and reads whose lists lack some elements or swap them. One
+/// writer may repeat the appends of a failed one.
 fn forked_sample(number: u64) -> Vec<Txn> {
     let mut random = Seed(1).child_at("forks", number).random();
     let (count, mut txns) = (random.between(3, 6), Vec::new());
-    let mut lists = vec![Vec::new(); 4];
+    let (mut lists, mut has_retry) = (vec![Vec::new(); 4], false);
     for txn in 0..count {
         let mut steps = Vec::new();
-        for _ in 0..random.between(1, 2) {
+        let failed = txns.iter().position(|it: &Txn| it.end == End::Fail).filter(|_| !has_retry);
+        if let Some(failed) = failed.filter(|it| *it as u64 + 3 <= txn) {
+            (steps, has_retry) = (txns[failed].steps.clone(), true);
+        }
+        for _ in steps.len() as u64..random.between(1, 2) {
             let key = random.below(4);
             let list = &mut lists[key as usize];
             list.push(list.len() as i64 + 1);
             steps.push(Step::Write(key, list.len() as i64));
+        }
+        if let Some(&Step::Write(key, _)) = steps.last().filter(|_| random.chance(1, 4)) {
+            let mut list = lists[key as usize].clone();
+            list.retain(|_| !random.chance(1, 4));
+            steps.push(Step::Read(key, list));
         }
         let end = [End::Fail, End::Info].get(random.below(12) as usize).copied().unwrap_or(End::Ok);
         // A transaction overlaps the next two.
@@ -68,6 +78,29 @@ fn a_dirty_read_of_a_failed_append_hides_no_cycle() {
                   0 ok [append 1 1] [append 2 1]\n1 ok [append 1 2] [append 2 2]\n\
                   2 ok [r 1 [1 2]] [r 2 [2 1]]\n";
     assert_eq!(finding(checker(true, UNCOMMITTED), &record(&log(script))).anomaly, "G0");
+}
+
+#[test]
+fn a_dirty_read_of_a_failed_attempt_does_not_order_its_retry() {
+    let script = "0 fail [append 1 1]\n1 ok [r 1 [1]]\nthen\n0 ok [append 1 2]\nthen\n\
+                  0 ok [append 1 1]\n";
+    let checker = checker(true, level("strong-read-uncommitted"));
+    let verdict = |rest: &str| finding(checker, &record(&log(&(script.to_owned() + rest)))).verdict;
+    assert_eq!(verdict(""), Verdict::Valid);
+    assert_eq!(verdict("then\n1 ok [r 1 [2 1]]\n"), Verdict::Valid);
+    // The retry still comes after the elements before it.
+    assert_eq!(verdict("then\n0 ok [append 1 3]\n1 ok [r 1 [2 3 1]]\n"), Verdict::Invalid);
+}
+
+#[test]
+fn own_appends_on_an_old_snapshot_are_ordered_at_their_commit() {
+    let script = "0 ok [append 1 1] [append 2 1] [r 2 [1]]\nthen\n\
+                  1 ok [append 1 2] [append 2 2] [r 1 [2]]\nthen\n";
+    let checker = checker(true, level("strong-read-uncommitted"));
+    let verdict = |rest: &str| finding(checker, &record(&log(&(script.to_owned() + rest)))).verdict;
+    assert_eq!(verdict(""), Verdict::Valid);
+    assert_eq!(verdict("2 ok [r 1 [1 2]] [r 2 [1 2]]\n"), Verdict::Valid);
+    assert_eq!(verdict("2 ok [r 1 [2]]\n"), Verdict::Invalid);
 }
 
 #[test]

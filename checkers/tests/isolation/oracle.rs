@@ -168,7 +168,15 @@ impl<'a> Oracle<'a> {
         }
         // Read uncommitted allows lists that disagree, but each of them shows an order of its key.
         let is_open = |key: &u64| self.shown.iter().all(|(other, _)| other != key);
-        let lists = self.txns.iter().flat_map(reads).map(|(_, key, list)| (key, list));
+        // The reader's own appends at the end have no place in this order yet.
+        let lists = self.txns.iter().flat_map(reads).map(|(earlier, key, list)| {
+            let own: Vec<i64> = written(earlier, key).collect();
+            let is_own = |end: &[i64]| {
+                let mut own = own.iter();
+                end.iter().all(|element| own.any(|it| it == element))
+            };
+            (key, &list[..(0..=list.len()).find(|at| is_own(&list[*at..])).unwrap()])
+        });
         if self.has_lists
             && self.rule == Rule::Uncommitted
             && let Some(key) = lists.clone().map(|(key, _)| key).find(is_open)
@@ -220,11 +228,16 @@ impl<'a> Oracle<'a> {
     }
 
     /// Whether a list shows an append of `later` after one of `earlier`: it has the earlier
-    /// element, and the later element is not before.
+    /// element, and the later element is not before. The element of a retry may be that of the
+    /// failed attempt.
     fn overwrites(&self, later: &Txn, earlier: &Txn) -> bool {
         self.shown.iter().any(|&(key, list)| {
             let up_to = |element| Some(&list[..=list.iter().position(|it| *it == element)?]);
-            let mut starts = written(&earlier.steps, key).filter_map(up_to);
+            let failed =
+                self.txns.iter().filter(|it| it.end == End::Fail && it.completed < earlier.invoked);
+            let is_new =
+                |value: &i64| failed.clone().flat_map(writes).all(|it| it != (key, *value));
+            let mut starts = written(&earlier.steps, key).filter(is_new).filter_map(up_to);
             starts.any(|start| written(&later.steps, key).any(|value| !start.contains(&value)))
         })
     }

@@ -4,6 +4,7 @@ use tribunal_history::{CycleEdge, Nanos};
 
 use super::{Argument, Speaker};
 use crate::count::plural;
+use crate::isolation::level::Base;
 use crate::isolation::proof::{Basis, Edge, Evidence, Reason, Verifier};
 use crate::isolation::transactions::Origin;
 
@@ -135,7 +136,8 @@ fn why(say: &Speaker<'_>, verifier: &Verifier<'_>, versions: (u32, u32), basis: 
     let as_listed = |read: u32| {
         let (list, element) = (all.list(read), all.step(versions.0).value);
         let length = list.iter().position(|it| *it == element).map_or(list.len(), |at| at + 1);
-        format!(", as the list that {} read shows", say.who(say.first_read_like(read, length)))
+        let read = say.first_read_like(read, length, verifier.level.base == Base::ReadUncommitted);
+        format!(", as the list that {} read shows", say.who(read))
     };
     match basis {
         Basis::List(read) => as_listed(read),

@@ -48,10 +48,13 @@ fn of_one_read(say: &Speaker<'_>, anomaly: &Anomaly) -> Parts {
             (read, "a row appeared or vanished within a transaction", vec![line])
         }
         Anomaly::DuplicateElements { read, value } => {
-            let line = format!(
-                "the list has {} twice, but it was appended once",
-                say.element(read, value)
-            );
+            let all = &say.analysis.all;
+            let steps = all.by_key.get(all.step(read).key).iter().map(|step| all.step(*step));
+            let but = match steps.filter(|it| it.is_write && it.value == value).count() {
+                1 => "it was appended once",
+                _ => "at most one of its appends did not fail",
+            };
+            let line = format!("the list has {} twice, but {but}", say.element(read, value));
             (read, "a list has an element twice", vec![line])
         }
         Anomaly::AbortedRead { read, write } => {
@@ -89,7 +92,7 @@ fn incompatible_order(say: &Speaker<'_>, read: u32, longest: u32) -> Parts {
     let all = &say.analysis.all;
     let pairs = all.list(read).iter().zip(all.list(longest));
     let common = pairs.take_while(|(one, other)| one == other).count();
-    let longest = say.first_read_like(longest, common + 1);
+    let longest = say.first_read_like(longest, common + 1, false);
     let [one, other] = [read, longest].map(|read| say.element(read, all.list(read)[common]));
     let difference =
         format!("element {} is {one} in one list and {other} in the other", common + 1);

@@ -1,5 +1,7 @@
 //! Replay of the levels below read committed, at which a read may return any write.
 
+use std::collections::BTreeSet;
+
 use tribunal_history::ValueId;
 
 use super::Replay;
@@ -37,13 +39,14 @@ impl Replay<'_> {
             if checked.starts_with(list) {
                 continue;
             }
-            checked = list;
+            checked = all.list_of_others(read);
             let mut committed = Vec::new();
-            for place in list.iter().map(find) {
+            for (position, place) in list.iter().map(find).enumerate() {
                 let last = place.map(|it| std::mem::replace(&mut listed_by[it], read));
                 let is_new = last.is_some_and(|last| last != read);
                 self.require(is_new, step.txn, "reads an element more often than it was written")?;
-                committed.extend(place.filter(|it| writes[*it].1 != NONE));
+                committed
+                    .extend(place.filter(|it| position < checked.len() && writes[*it].1 != NONE));
             }
             let common = agreed.iter().zip(&committed).take_while(|(one, two)| one == two).count();
             if common < committed.len() {
@@ -57,9 +60,17 @@ impl Replay<'_> {
         }
         let mut places: Vec<u32> = writes.iter().map(|(_, place)| *place).collect();
         let mut last = 0;
+        // Values of failed appends, each with the end of its transaction.
+        let failed = steps().filter(|(_, it)| it.is_write && it.ending == Ending::Fail);
+        let failed: BTreeSet<_> =
+            failed.map(|(_, it)| (it.value, all.call(it.txn).completed)).collect();
         for listed in agreed {
-            let place = std::mem::replace(&mut places[listed], NONE);
-            last = self.after(last, place)?;
+            let (value, place) = (writes[listed].0, std::mem::replace(&mut places[listed], NONE));
+            let (next, txn) = (self.after(last, place)?, self.execution.commits[place as usize]);
+            // The list may show a failed attempt instead of its retry, which then can be later.
+            if failed.range((value, 0)..(value, all.call(txn).invoked)).next().is_none() {
+                last = next;
+            }
         }
         places.into_iter().try_for_each(|place| self.after(last, place).map(drop))
     }

@@ -70,7 +70,7 @@ fn each_level_refuses_what_the_next_weaker_one_accepts() {
         ("causal", "snapshot-isolation", &["[r 1 nil] [w 1 1]", "[r 1 nil] [w 1 2]"]),
         ("snapshot-isolation", "serializable", &["[r 1 nil] [w 2 1]", "[r 2 nil] [w 1 1]"]),
         ("serializable", "strong-snapshot-isolation", &["[w 1 1]", "[r 1 nil]"]),
-        ("serializable", "strong-read-uncommitted", &["[append 1 1]", "[append 1 2] [r 1 [2]]"]),
+        ("serializable", "strong-read-uncommitted", &["[append 1 1]", "[append 1 2]", "[r 1 [2]]"]),
     ];
     for (weaker, stronger, txns) in cases {
         assert!(is_accepted(weaker, "initial-state", txns, |_| {}), "{weaker}: {txns:?}");
