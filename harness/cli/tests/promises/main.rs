@@ -4,6 +4,7 @@
 #[path = "../ended/mod.rs"]
 mod ended;
 mod forwards;
+mod fourth_release;
 mod later_formats;
 mod library;
 #[expect(dead_code, reason = "no promise needs Docker")]

@@ -77,7 +77,23 @@ pub(crate) const THIRD: Release = Release {
     explored: "election safety",
 };
 
-pub(crate) const RELEASES: [Release; 3] = [FIRST, SECOND, THIRD];
+/// Commit d1c4bebe. Its store lacks the same as that of [`THIRD`], but the runs of `journal` and
+/// `orders` keep their logs. `toy` lacks its schema, and has the failpoint of `process`.
+pub(crate) const FOURTH: Release = Release {
+    folder: "fourth-release",
+    version: "0.1.3",
+    process: "2027-01-03T17-41-39Z-502",
+    process_flags: &["--system", "./toy"],
+    docker: None,
+    simulated: "2027-01-03T17-41-39Z-501",
+    long: "2027-01-03T17-41-38Z-246",
+    stale: "2027-01-03T17-41-38Z-246",
+    broken: None,
+    shrunk: "2027-01-03T17-41-39Z-12511380601745570881",
+    explored: "election safety",
+};
+
+pub(crate) const RELEASES: [Release; 4] = [FIRST, SECOND, THIRD, FOURTH];
 
 impl Release {
     /// Path of one of the release's files.

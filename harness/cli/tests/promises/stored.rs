@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use tribunal_history::{Bundle, Digest};
 
-use crate::release::{RELEASES, Release, SECOND, THIRD};
+use crate::release::{FOURTH, RELEASES, Release, SECOND, THIRD};
 use crate::support::{Ended, Place};
 
-fn json(path: &Path) -> Value {
+pub(crate) fn json(path: &Path) -> Value {
     let text = std::fs::read(path).unwrap_or_else(|_| panic!("{}", path.display()));
     serde_json::from_slice(&text).expect("JSON")
 }
@@ -165,7 +165,7 @@ fn the_server_and_client_of_a_stored_folder_still_run() {
     let python = python.map_err(|error| format!("python3 does not start: {error}"));
     if crate::prerequisites::is_met("TRIBUNAL_REQUIRE_PROGRAMS", python) {
         let run = "run --system ./toy --nodes 2 --concurrency 2 --nemesis none --time-limit 2s";
-        for release in [&SECOND, &THIRD] {
+        for release in [&SECOND, &THIRD, &FOURTH] {
             Place::of(release).call(&run.split(' ').collect::<Vec<_>>()).exits(0);
         }
     }
@@ -202,7 +202,7 @@ fn every_json_field_of_a_release_still_exists() {
 }
 
 /// Fields that a document should have but lacks.
-fn lacks(document: &Value, paths: &Value) -> Vec<String> {
+pub(crate) fn lacks(document: &Value, paths: &Value) -> Vec<String> {
     let mut now = BTreeMap::new();
     kinds(document, String::new(), &mut now);
     // An optional field may change between null and a value.

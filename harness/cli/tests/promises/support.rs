@@ -11,6 +11,11 @@ pub(crate) fn fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../fixtures")
 }
 
+/// Program under test. `TRIBUNAL_PROGRAM` names another build.
+pub(crate) fn program() -> PathBuf {
+    std::env::var_os("TRIBUNAL_PROGRAM").unwrap_or(env!("CARGO_BIN_EXE_tribunal").into()).into()
+}
+
 /// Working folder with a copy of the stored runs in `store`.
 pub(crate) struct Place(tempfile::TempDir);
 
@@ -44,10 +49,14 @@ impl Place {
         Ended::of(&mut self.command(args))
     }
 
-    /// Command for the program in the folder. `TRIBUNAL_PROGRAM` names another build.
+    /// Runs the program with the words of `line` as its arguments.
+    pub(crate) fn call_line(&self, line: &str) -> Ended {
+        self.call(&line.split(' ').collect::<Vec<_>>())
+    }
+
+    /// Command for the program in the folder.
     pub(crate) fn command(&self, args: &[&str]) -> Command {
-        let other = std::env::var_os("TRIBUNAL_PROGRAM");
-        let mut command = Command::new(other.unwrap_or(env!("CARGO_BIN_EXE_tribunal").into()));
+        let mut command = Command::new(program());
         command.args(args).current_dir(self.0.path());
         command
     }

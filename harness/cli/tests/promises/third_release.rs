@@ -4,19 +4,15 @@
 use serde_json::{Value, json};
 
 use crate::release::THIRD;
-use crate::support::{Ended, Place};
+use crate::support::Place;
 
 /// Command of the stored hunt, without its seed. Other settings would begin another hunt.
 const HUNT: &str = "hunt --bug wal.ack_before_fsync --nemesis power --nodes 3 --concurrency 3 \
                     --rate 10 --time-limit 3s -w register --runs 1 --shrink-budget 0";
 const HUNT_FOLDER: &str = "store/hunts/raft-sim-fa1bea73fba401af";
 
-fn call(place: &Place, line: &str) -> Ended {
-    place.call(&line.split(' ').collect::<Vec<_>>())
-}
-
 fn printed(place: &Place, line: &str, code: i32) -> Value {
-    let ended = call(place, &format!("{line} --format json")).exits(code);
+    let ended = place.call_line(&format!("{line} --format json")).exits(code);
     serde_json::from_str(&ended.stdout).expect("JSON")
 }
 
@@ -25,14 +21,17 @@ fn a_stored_plan_gets_its_triggers_from_the_test_file() {
     let (place, run) = (Place::of(&THIRD), THIRD.broken.expect("the hunt's finding"));
     // Without its triggers, this plan is valid.
     for plan in [run.to_owned(), format!("store/runs/{run}/plan.json")] {
-        call(&place, &format!("run --plan {plan}")).exits(1).prints("Election safety is violated");
+        place
+            .call_line(&format!("run --plan {plan}"))
+            .exits(1)
+            .prints("Election safety is violated");
     }
 }
 
 #[test]
 fn a_stored_plan_gets_its_own_faults_from_the_test_file() {
     let line = format!("run --plan {} --system ./toy --dry-run", THIRD.process);
-    call(&Place::of(&THIRD), &line).exits(0).prints("#1 at 247 ms for 753 ms: compact on one");
+    Place::of(&THIRD).call_line(&line).exits(0).prints("#1 at 247 ms for 753 ms: compact on one");
 }
 
 #[test]
@@ -56,17 +55,17 @@ fn a_stored_regression_test_fails_until_its_bug_is_gone() {
     for (file, code_without_bug) in [(of_shrink, 0), (of_hunt, 2)] {
         let place = Place::empty();
         std::fs::copy(THIRD.file(&file), place.path("bug.json")).expect("a copy");
-        call(&place, "run --plan bug.json").exits(1).prints("the regression test failed");
-        call(&place, "run --plan bug.json --bug none").exits(code_without_bug);
+        place.call_line("run --plan bug.json").exits(1).prints("the regression test failed");
+        place.call_line("run --plan bug.json --bug none").exits(code_without_bug);
     }
 }
 
 #[test]
 fn a_compressed_history_is_read_with_and_without_its_run() {
     let place = Place::of(&THIRD);
-    let exported = call(&place, &format!("export {}", THIRD.simulated)).exits(0).stdout;
+    let exported = place.call_line(&format!("export {}", THIRD.simulated)).exits(0).stdout;
     assert_eq!(exported.matches(":type :invoke").count(), 52);
     let history = place.path(&format!("store/runs/{}/history.jsonl.gz", THIRD.simulated));
     std::fs::copy(history, place.path("alone.jsonl.gz")).expect("a copy");
-    call(&place, "check alone.jsonl.gz --model register").exits(0).prints("52 operations");
+    place.call_line("check alone.jsonl.gz --model register").exits(0).prints("52 operations");
 }
