@@ -1,8 +1,8 @@
 # Short names for common commands. `.ci/run` needs none of them.
 
 # Run the gate, which changes no source file.
-verify:
-    bash .ci/run
+verify *flags:
+    bash .ci/run {{flags}}
 
 # Run the tests that `cargo test` leaves to the gate.
 slow-tests:
@@ -15,8 +15,8 @@ fix:
 
 # Pack the program with its manual, man pages and completions into target/archive.
 archive:
-    cargo build --release --locked
-    scripts/release/archive target/release/tribunal target/archive
+    cargo build --profile dist --locked -p tribunal
+    scripts/release/archive target/dist/tribunal target/archive
 
 # Run a short part of the nightly tests; for flags see `scripts/nightly/run --help`.
 nightly *flags:
@@ -51,7 +51,7 @@ shrinks time="1s":
 example:
     scripts/nightly/example
 
-# Compare the public items with those of a release, by default 52508ade (needs `cargo install cargo-semver-checks`).
+# Compare the public items with those of a release, by default d1c4bebe (needs `cargo install cargo-semver-checks`).
 semver *release:
     scripts/nightly/semver {{release}}
 

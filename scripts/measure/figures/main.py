@@ -64,8 +64,8 @@ This page is generated from the program. One script measured all of it, with one
 Linux {platform.release().split("-")[0]}. To measure on your machine, run this in a clone:
 
 ```sh
-cargo build --release --locked
-scripts/measure/figures/main.py target/release/tribunal --seed {bench.seed}
+cargo build --profile dist --locked -p tribunal
+scripts/measure/figures/main.py target/dist/tribunal --seed {bench.seed}
 ```
 
 A range gives the lowest and the highest of three measurements. Where a command has `SEED`, these

@@ -70,7 +70,7 @@ def planted_bugs(bench: Bench) -> str:
     return f"""## Planted bugs
 
 ```sh
-{script} target/release/tribunal {bench.seed}
+{script} target/dist/tribunal {bench.seed}
 ```
 
 Each [planted bug](planted-bugs.md) has a command with a workload and faults that suit it, so this

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use cargo_metadata::{DependencyKind, MetadataCommand, Package};
 
@@ -9,6 +10,7 @@ use cargo_metadata::{DependencyKind, MetadataCommand, Package};
 const ALLOWED: &[(&str, &[&str])] = &[
     ("allocator", &[]),
     ("sampling", &[]),
+    ("features", &["checkers", "runner"]),
     ("history", &[]),
     ("checkers", &["history"]),
     ("workloads", &["history", "checkers"]),
@@ -110,6 +112,36 @@ fn crates_without_io_have_no_io_dependencies() {
             assert!(!known.contains(*banned), "{name} must not depend on {banned}");
         }
     }
+}
+
+/// Crates that cargo compiles for a selection of packages, each with its features.
+fn crates_with_features(selection: &[&str]) -> BTreeSet<String> {
+    let mut tree = Command::new(env!("CARGO"));
+    tree.args(["tree", "--offline", "--color=never", "--prefix=none", "--format={p} {f}"]);
+    tree.args(selection).current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
+    let output = tree.output().expect("cargo starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let lines = String::from_utf8(output.stdout).expect("UTF-8");
+    lines.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
+}
+
+#[test]
+fn the_tests_use_the_crates_that_cargo_run_has_compiled() {
+    let of_run = crates_with_features(&["--edges=no-dev"]);
+    let of_tests = crates_with_features(&["--workspace"]);
+    let twice: Vec<_> = of_run.difference(&of_tests).collect();
+    assert!(
+        twice.is_empty(),
+        "the tests add features to {twice:#?}; add those to harness/features/Cargo.toml"
+    );
+}
+
+#[test]
+fn the_installed_program_has_no_features_of_tests() {
+    let crates = crates_with_features(&["--package=tribunal", "--edges=no-dev"]);
+    let tokio = crates.iter().find(|it| it.starts_with("tokio ")).expect("tokio");
+    assert!(!tokio.contains("test-util"), "{tokio}");
+    assert!(!crates.iter().any(|it| it.starts_with("schemars ")));
 }
 
 /// Manifests that `cargo install --git` finds: it searches all folders except hidden ones and
