@@ -1,4 +1,5 @@
-//! Lists the pages of the manual, so that the program embeds every Markdown file of `docs`.
+//! Lists the pages of the manual, so that the program embeds every Markdown file of `docs`, and
+//! tells the program whether it is optimised.
 //!
 //! `docs` in this folder is a link to that of the repository. `cargo package` packs only files
 //! below the crate's folder, and follows the link.
@@ -10,6 +11,15 @@ use std::{env, fs, io};
 const DEPTH_MAX: usize = 4;
 
 fn main() -> Result<(), String> {
+    // `debug_assertions` cannot tell, because our unoptimised profile turns them off too.
+    println!("cargo::rustc-check-cfg=cfg(unoptimised)");
+    if env::var("OPT_LEVEL").is_ok_and(|level| level == "0") {
+        println!("cargo::rustc-cfg=unoptimised");
+    }
+    list_pages()
+}
+
+fn list_pages() -> Result<(), String> {
     println!("cargo::rerun-if-changed=docs");
     let mut pages = Vec::new();
     collect(Path::new("docs"), 0, &mut pages).map_err(|error| {

@@ -23,7 +23,7 @@ use tribunal_runner::unstable::parse_time;
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure, usage};
-use crate::output;
+use crate::{output, unoptimised};
 use args::{BenchCheckArgs, Suite};
 use row::Measured;
 use subject::Subject;
@@ -73,6 +73,7 @@ fn this_program() -> Result<PathBuf, Failure> {
 fn check(cli: &Cli, args: &BenchCheckArgs) -> Result<Exit, Failure> {
     let limit = time_limit(args)?;
     let rows = suite::rows(args)?;
+    unoptimised::note();
     let is_text = cli.format == Format::Text;
     if is_text {
         output::line(table::header());

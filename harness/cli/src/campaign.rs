@@ -26,7 +26,7 @@ pub(crate) fn command(cli: &Cli, args: &CampaignArgs) -> Result<Exit, Failure> {
         of_project,
         origins,
     };
-    let context = cli.context();
+    let context = cli.context_of_many_runs();
     let campaign = Campaign::read(&context, &args.file, settings)?;
     if args.dry_run {
         dry_run(cli, &campaign);

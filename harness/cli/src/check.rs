@@ -7,6 +7,7 @@ pub(crate) use args::CheckArgs;
 
 use std::path::Path;
 
+use tribunal_engine::RunFolder;
 use tribunal_history::reading::ReadOptions;
 use tribunal_reports::render_html;
 use tribunal_runner::unstable::check::{
@@ -17,7 +18,7 @@ use tribunal_runner::unstable::{parse_time, told_record, without_controls};
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
-use crate::output;
+use crate::{output, unoptimised};
 
 /// Runs `tribunal check`.
 pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
@@ -52,6 +53,7 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
     if let Some(report) = &args.report {
         refuse_overwrite(&targets, report, &cli.store)?;
     }
+    unoptimised::note_if_large(targets.iter().filter_map(|it| size(it, &cli.store)).sum());
     let exit = match &targets[..] {
         // For a pattern that matches one file, print a list with one result, so that the form of
         // the JSON output does not depend on the number of matches.
@@ -64,6 +66,7 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
         }
         _ => many::command(cli, &judge, &targets),
     }?;
+    unoptimised::note_if_slow();
     if exit == Exit::Invalid && cli.known.path().is_some_and(|it| it.is_file()) {
         output::progress(
             "note: known findings do not change the exit code of check; to try an entry, use \
@@ -71,6 +74,19 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
         );
     }
     Ok(exit)
+}
+
+/// Size of the target's history in bytes, if it is a file.
+fn size(target: &Target, store: &Path) -> Option<u64> {
+    let metadata = match target {
+        Target::File(path) => path.metadata(),
+        Target::Run(name) => {
+            let folder = RunFolder::find(store, name).ok()?;
+            folder.path().join(folder.history_name()).metadata()
+        }
+        Target::Input | Target::Nothing { .. } => return None,
+    };
+    Some(metadata.ok()?.len())
 }
 
 /// Whether the argument names exactly this target, or its folder.

@@ -15,7 +15,8 @@ use crate::{ci, output, project};
 pub(crate) fn command(cli: &Cli, args: &HuntArgs) -> Result<Exit, Failure> {
     let (settings, own) = args.settings();
     let settings = project::for_hunt(&settings, &args.project)?;
-    let ended = hunt(&cli.context(), &settings, &own).map_err(|it| settings.origins.locate(it))?;
+    let context = cli.context_of_many_runs();
+    let ended = hunt(&context, &settings, &own).map_err(|it| settings.origins.locate(it))?;
     let exit = report(cli, &ended);
     if output::is_github() {
         ended.report.annotations().into_iter().for_each(output::workflow_command);

@@ -108,7 +108,8 @@ fn shard(cli: &Cli, args: &ShardArgs) -> Result<Exit, Failure> {
         thresholds: &args.threshold,
         merges: args.merge.is_some(),
     };
-    let (exit, night) = job::run_shard(&cli.context(), &shard, &|it| campaign::print(cli, it))?;
+    let (exit, night) =
+        job::run_shard(&cli.context_of_many_runs(), &shard, &|it| campaign::print(cli, it))?;
     if let (Some(night), Some(file)) = (night, &args.merge) {
         campaign::print(cli, &night);
         let table = batch_table(&night.batch, Style { color: false });

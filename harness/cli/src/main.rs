@@ -46,6 +46,7 @@ mod serve;
 mod show;
 mod shrink;
 mod terminal;
+mod unoptimised;
 mod watchdog;
 
 use std::panic::AssertUnwindSafe;

@@ -36,8 +36,7 @@ pub(crate) fn line(text: impl AsRef<str>) {
 
 /// Writes a line. Removes its escape sequences unless the stream shows colours.
 fn write_line<S: RawStream + AsLockedWrite>(mut stream: S, text: &str) -> io::Result<()> {
-    // Looking for sequences costs a thousand instructions a byte, because this crate is not
-    // optimised. Text without control characters has none.
+    // Looking for sequences is slow. Text without control characters has none.
     if text.bytes().all(|byte| byte == b'\n' || !byte.is_ascii_control()) {
         return stream.write_all(format!("{text}\n").as_bytes());
     }

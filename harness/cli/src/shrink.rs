@@ -20,7 +20,8 @@ pub(crate) fn command(cli: &Cli, args: &ShrinkArgs) -> Result<Exit, Failure> {
         Settings { system, maelstrom, sites: args.sites.settings().sites, ..Settings::default() };
     flags.batch.jobs = args.jobs;
     let settings = project::for_stored(&cli.context(), &flags, &args.project, &args.run)?;
-    let shrunk = shrink(&cli.context(), &settings, &args.run, budget.map(|it| it.to_duration()))?;
+    let context = cli.context_of_many_runs();
+    let shrunk = shrink(&context, &settings, &args.run, budget.map(|it| it.to_duration()))?;
     let exit = finish(cli, shrunk.run, args.open)?;
     output::progress(format!("\n{}", shrunk.lines.join("\n")));
     // The claim allows this failure, so the run has no violation. Its verdict may be *unknown* only

@@ -15,8 +15,8 @@ use super::transactions::Level;
 use super::{comparison, timed};
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
-use crate::output;
 use crate::terminal::Terminal;
+use crate::{output, unoptimised};
 
 const REPEAT_DEFAULT: u32 = 5;
 const REPEAT_MAX: u32 = 10_000;
@@ -39,6 +39,7 @@ struct Contest<'a> {
 pub(super) fn compare(cli: &Cli, args: &BenchCheckArgs) -> Result<Exit, Failure> {
     let contest = Contest::new(args)?;
     let subjects = Subject::all(cli, args)?;
+    unoptimised::note();
     let labels = subjects.iter().flat_map(|it| {
         it.levels().into_iter().map(|level| comparison::label(&it.name(), level.map(|it| it.name)))
     });

@@ -68,6 +68,7 @@ mod test_commands;
 mod tls;
 mod transactions;
 mod unmodified;
+mod unoptimised;
 mod usage;
 mod user_files;
 mod verdicts;

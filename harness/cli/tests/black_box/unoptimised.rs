@@ -1,0 +1,53 @@
+//! An unoptimised program says once that it is one, and only where speed matters.
+
+use crate::support::{Ended, Tribunal};
+
+const SMALL: &str = "--cluster sim --system single --nemesis none --time-limit 1s --seed 1";
+
+fn call(line: &str) -> Ended {
+    Tribunal::new().call(&line.split(' ').collect::<Vec<_>>())
+}
+
+fn notes(ended: &Ended) -> usize {
+    assert!(!ended.stdout.contains("not optimised"), "{ended:?}");
+    ended.stderr.matches("not optimised").count()
+}
+
+/// Requires one note, or none from an optimised program. `TRIBUNAL_PROGRAM` names an optimised one.
+#[track_caller]
+fn assert_noted(ended: Ended) {
+    let is_unoptimised = cfg!(unoptimised) && std::env::var_os("TRIBUNAL_PROGRAM").is_none();
+    assert_eq!(notes(&ended), usize::from(is_unoptimised), "{ended:?}");
+    assert_eq!(ended.stderr.contains("`cargo build --release`"), is_unoptimised);
+}
+
+#[test]
+fn batches_hunts_and_searches_have_one_note() {
+    assert_noted(call(&format!("run {SMALL} --runs 3 --format json")).exits(0));
+    assert_noted(call("hunt --system single --time-limit 1s --runs 2 --seed 1"));
+    assert_noted(call("explore --states 10"));
+}
+
+#[test]
+fn a_single_run_a_dry_run_and_a_refusal_have_no_note() {
+    assert_eq!(notes(&call(&format!("run {SMALL}")).exits(0)), 0);
+    assert_eq!(notes(&call(&format!("run {SMALL} --runs 3 --dry-run")).exits(0)), 0);
+    assert_eq!(notes(&call("run --runs 3 --nemesis bogus").exits(64)), 0);
+    assert_eq!(notes(&call("hunt --system bogus").exits(64)), 0);
+}
+
+#[test]
+fn only_a_large_history_has_a_note() {
+    let tribunal = Tribunal::new();
+    let check = |padding: usize| {
+        let event = |kind: &str, function: &str| {
+            let blanks = " ".repeat(padding);
+            format!("{{:process 0 :type :{kind} :f :{function} :value 1{blanks}}}\n")
+        };
+        let operations = ["write", "read"].map(|it| event("invoke", it) + &event("ok", it));
+        let file = tribunal.file("history.edn", &operations.concat().repeat(256));
+        tribunal.call(&["check", file.to_str().unwrap(), "--model", "register"]).exits(0)
+    };
+    assert_eq!(notes(&check(0)), 0);
+    assert_noted(check(4096));
+}
