@@ -191,6 +191,18 @@ fn a_template_runs_one_first_and_its_singleton_once() {
 }
 
 #[test]
+fn the_archive_of_a_template_asks_for_no_repair() {
+    let (tribunal, reader) = (Tribunal::new(), Tribunal::new());
+    let file = tribunal.file("parallel_driver_a", "#!/bin/sh\nexit 1\n");
+    fs::set_permissions(&file, fs::Permissions::from_mode(0o755)).unwrap();
+    Ended::of(&mut run(&tribunal, &["[[command]]\nfolder = '.'".into()], &CALM)).exits(1);
+    let mut export = tribunal.command(&["export", "latest"]);
+    export.arg("--archive").arg(reader.store().with_file_name("run.tar.gz"));
+    let ended = Ended::of(export.arg("--system").arg(file.parent().unwrap())).exits(0);
+    assert!(!format!("{ended:?}").contains("does not load"), "{ended:?}");
+}
+
+#[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn long_test_a_step_can_import_the_client_module() {
     let step = "[[step]]\nname = 'import'\nwhen = 'ready'\n\

@@ -249,7 +249,7 @@ impl Selection {
                 None => staging.write(&name, content)?,
             }
             if is_executable(path) {
-                staging.make_executable(&name);
+                staging.make_executable(&name)?;
             }
         }
         for folder in self.folders.iter().rev() {

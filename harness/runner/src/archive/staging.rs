@@ -1,9 +1,9 @@
 //! Temporary folder with the content of an archive, and its packing.
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, Read};
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use flate2::Compression;
@@ -71,8 +71,15 @@ impl Staging {
         fs::create_dir_all(path).map_err(|it| unwritable(&self.archive, &it))
     }
 
-    pub(super) fn make_executable(&mut self, name: &str) {
+    pub(super) fn make_executable(&mut self, name: &str) -> Result<(), Failure> {
         self.modes.insert(name.to_owned(), 0o755);
+        // The copy of a folder is loaded from here, and its test commands must be executable.
+        let changed = fs::set_permissions(self.path.join(name), Permissions::from_mode(0o755));
+        match changed {
+            // A file system without modes, such as FAT, can still take the archive.
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
+            other => other.map_err(|it| unwritable(&self.archive, &it)),
+        }
     }
 
     pub(super) fn files(&self) -> Vec<String> {
