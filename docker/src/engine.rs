@@ -162,7 +162,8 @@ fn read_without<T: DeserializeOwned>(unused: &[&str], error: Error) -> Result<T,
             container.pointer_mut(pointer).map(Value::take);
         }
     }
-    Ok(serde_json::from_value(answer)?)
+    // The library reads these large types from bytes. `from_value` would compile them again.
+    Ok(serde_json::from_slice(&serde_json::to_vec(&answer)?)?)
 }
 
 /// Address of the first usual socket that exists; Docker's if none does.

@@ -65,7 +65,7 @@ impl Lists<'_> {
         for (place, element) in longest.iter().enumerate() {
             let owner = self.owners.get(element).copied();
             match owner.filter(|owner| !shown[*owner]) {
-                None => return Err(self.conflict(self.longest, [*element])),
+                None => return Err(self.conflict(self.longest.as_slice(), &[*element])),
                 Some(owner) => {
                     shown[owner] = true;
                     let group = 2 * place as u32 + 1;
@@ -99,9 +99,9 @@ impl Lists<'_> {
         let pair = seen.iter().zip(longest).find(|(one, other)| one != other);
         let (one, other) = pair.expect("invariant: the shorter is not a beginning of the longer");
         if !self.owners.contains_key(one) {
-            return self.conflict([position], [*one]);
+            return self.conflict(&[position], &[*one]);
         }
-        self.conflict([position].into_iter().chain(self.longest), [*one, *other])
+        self.conflict(&[&[position], self.longest.as_slice()].concat(), &[*one, *other])
     }
 
     /// Conflict of an operation `later` that ended before `earlier` began, although `later` must
@@ -111,28 +111,23 @@ impl Lists<'_> {
         match (first.appended(), second.appended()) {
             // The longest read shows both elements in this order, or only the first one.
             (Some(one), Some(other)) => {
-                self.conflict([earlier, later].into_iter().chain(self.longest), [one, other])
+                self.conflict(&[&[earlier, later], self.longest.as_slice()].concat(), &[one, other])
             }
             (Some(element), None) | (None, Some(element)) => {
-                self.conflict([earlier, later], [element])
+                self.conflict(&[earlier, later], &[element])
             }
             (None, None) => {
                 let seen = first.listed().map_or(0, |seen| seen.len());
-                self.conflict([earlier, later], self.longest().get(seen).copied())
+                self.conflict(&[earlier, later], self.longest().get(seen).copied().as_slice())
             }
         }
     }
 
     /// Conflict of these operations and the appends of the elements in `kept`; its reads show no
     /// other elements.
-    fn conflict(
-        &self,
-        operations: impl IntoIterator<Item = usize>,
-        kept: impl IntoIterator<Item = ValueId>,
-    ) -> Vec<Operation> {
-        let kept: Vec<ValueId> = kept.into_iter().collect();
+    fn conflict(&self, operations: &[usize], kept: &[ValueId]) -> Vec<Operation> {
         let owners = kept.iter().filter_map(|element| self.owners.get(element).copied());
-        let positions: BTreeSet<usize> = operations.into_iter().chain(owners).collect();
+        let positions: BTreeSet<usize> = operations.iter().copied().chain(owners).collect();
         let form = |position: usize| {
             let mut operation = self.operations[position].clone();
             if let Some(seen) = operation.listed() {

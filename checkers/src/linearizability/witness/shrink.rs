@@ -89,15 +89,22 @@ fn shrink<M: Model>(
     (until, states): (u64, u64),
     budget: &Budget<'_>,
 ) -> Conflict<M> {
-    let mut order: Vec<usize> = (0..original.len()).collect();
-    order.sort_by_key(|&at| original[at].begin);
-    let original = copies(original, &order);
+    let begins: Vec<u64> = original.iter().map(|operation| operation.begin).collect();
+    let original = copies(original, &ascending_order(&begins));
     let candidates =
         Candidates { model, reductions: model.reductions(), chosen: Default::default() };
     let (minimal, states) = choose_smallest(candidates.of(original.clone()), until, states, budget);
     let mut operations = candidates.chosen.into_inner();
     restore(model, &mut operations, &original);
     Conflict { operations, minimal, states }
+}
+
+/// Positions of `moments` from the earliest to the latest. Not generic, so that the sort is not
+/// compiled for each model.
+fn ascending_order(moments: &[u64]) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..moments.len()).collect();
+    order.sort_by_key(|&at| moments[at]);
+    order
 }
 
 /// Chooses the smallest candidate found. Returns [`Conflict::minimal`] and [`Conflict::states`].
