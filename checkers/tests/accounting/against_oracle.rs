@@ -10,13 +10,13 @@ use tribunal_checkers::accounting::{
 use tribunal_history::{EventKind, Finding, History, Seed, Value, Verdict};
 use tribunal_sampling::sample;
 
-use crate::oracle::{self, OracleResult};
-use crate::oracle_report::report_counts;
-use crate::script::{Dress, figure, judge};
-use crate::world::{
+use crate::accounting::oracle::{self, OracleResult};
+use crate::accounting::script::{Dress, figure, judge};
+use crate::accounting::world::{
     BankObject, CounterObject, IdObject, Object, QueueObject, RegistersObject, SetObject, Shape,
     StoreObject, run,
 };
+use crate::oracle_report::report_counts;
 
 /// Checker with its oracle. The oracle gets the finding only to choose among several right classes.
 type Compared<'a> = (&'a dyn Checker, &'a dyn Fn(&History, &Finding) -> OracleResult);

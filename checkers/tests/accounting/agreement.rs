@@ -8,7 +8,7 @@ use tribunal_checkers::{Checker, Linearizable};
 use tribunal_history::{EventKind, Random, Seed, Value, Verdict};
 use tribunal_sampling::sample;
 
-use crate::script::{Line, history, judge};
+use crate::accounting::script::{Line, history, judge};
 
 /// Random history of a key. Most answers show one decision, so that many histories are legal.
 fn lines(random: &mut Random) -> Vec<Line> {

@@ -3,9 +3,9 @@
 use tribunal_checkers::Checker;
 use tribunal_history::{EventKind, Random, Seed, Value, Verdict};
 
-use crate::correct_objects::cases;
-use crate::script::{Dress, Line, judge};
-use crate::world::{Object, Shape, run};
+use crate::accounting::correct_objects::cases;
+use crate::accounting::script::{Dress, Line, judge};
+use crate::accounting::world::{Object, Shape, run};
 
 /// Test of a checker with the lines of a run, their dress, and the run's object.
 type Test = fn(&dyn Checker, Vec<Line>, Dress, (&mut Random, &mut dyn Object));

@@ -8,8 +8,8 @@ use tribunal_checkers::accounting::{
 };
 use tribunal_history::{EventKind, Seed, Value, Verdict};
 
-use crate::script::{history, judge};
-use crate::world::{
+use crate::accounting::script::{history, judge};
+use crate::accounting::world::{
     BankObject, CounterObject, IdObject, Object, QueueObject, RegistersObject, SetObject, Shape,
     StoreObject, run,
 };
@@ -82,14 +82,15 @@ fn assert_never_invalid(count: u64) {
 }
 
 #[test]
-fn a_correct_object_is_never_invalid() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_correct_object_is_never_invalid() {
     assert_never_invalid(800);
 }
 
 /// Long version with 100,000 histories for each checker, which takes less than a minute in release
 /// mode.
 #[test]
-#[ignore = "a minute; cargo test --release -p tribunal-checkers --test accounting -- --ignored"]
+#[ignore = "a minute; cargo test --release -p tribunal-checkers correct_objects -- --ignored"]
 fn a_correct_object_is_never_invalid_in_a_million_runs() {
     assert_never_invalid(100_000);
 }

@@ -1,6 +1,6 @@
 //! Golden histories: scripts with the expected verdicts and explanations.
 //!
-//! `TRIBUNAL_GOLDEN=rewrite cargo test -p tribunal-checkers --test accounting` replaces the
+//! `TRIBUNAL_GOLDEN=rewrite cargo test -p tribunal-checkers accounting::golden` replaces the
 //! expected output by the actual one. Review the difference afterwards.
 
 use std::fmt::Write as _;
@@ -13,7 +13,7 @@ use tribunal_checkers::accounting::{
 };
 use tribunal_history::Finding;
 
-use crate::script::judge_script;
+use crate::accounting::script::judge_script;
 
 /// Separator between the cases of a file.
 const CASE_SEPARATOR: &str = "===\n";

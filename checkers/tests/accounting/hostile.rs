@@ -9,7 +9,7 @@ use tribunal_checkers::{Budget, Checker};
 use tribunal_history::{EventKind, Function, Random, Record, Seed, Value, Verdict};
 use tribunal_sampling::sample;
 
-use crate::script::{Line, history, judge, judge_script, lines};
+use crate::accounting::script::{Line, history, judge, judge_script, lines};
 
 pub(crate) fn all_checkers() -> Vec<Box<dyn Checker>> {
     vec![

@@ -4,7 +4,7 @@
 use tribunal_checkers::accounting::NothingInvented;
 use tribunal_history::Verdict;
 
-use crate::script::{history, judge, lines};
+use crate::accounting::script::{history, judge, lines};
 
 fn assert_anomaly(checker: NothingInvented, script: &str, anomaly: &str) {
     let finding = judge(&checker, history(&lines(script)));

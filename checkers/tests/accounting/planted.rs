@@ -6,8 +6,8 @@ use tribunal_checkers::accounting::{
 };
 use tribunal_history::{EventKind, Seed, Value, Verdict};
 
-use crate::script::{Line, history, judge, lines};
-use crate::world::{
+use crate::accounting::script::{Line, history, judge, lines};
+use crate::accounting::world::{
     BankObject, CounterObject, IdObject, Object, QueueObject, SetObject, Shape, StoreObject, run,
 };
 

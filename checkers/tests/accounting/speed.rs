@@ -165,7 +165,7 @@ fn long_histories_are_judged() {
 /// Prints the time of each checker. The test takes seconds in release mode, and most of them create
 /// the histories.
 #[test]
-#[ignore = "a measurement; cargo test --release -p tribunal-checkers --test accounting speed -- --ignored --nocapture"]
+#[ignore = "a measurement; cargo test --release -p tribunal-checkers accounting::speed -- --ignored --nocapture"]
 fn a_million_operations_are_judged() {
     judge_all(1_000_000);
 }

@@ -10,8 +10,8 @@ use tribunal_history::{
     Value, Verdict,
 };
 
+use crate::accounting::script::judge_script;
 use crate::oracle_report::report_counts;
-use crate::script::judge_script;
 
 #[derive(Clone, Debug)]
 struct Op {

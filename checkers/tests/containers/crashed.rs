@@ -8,10 +8,10 @@ use tribunal_checkers::{
 };
 use tribunal_history::{Random, Seed};
 
-use crate::histories::{Shape, random_history};
-use crate::object::{Answer, Plain};
+use crate::containers::histories::{Shape, random_history};
+use crate::containers::object::{Answer, Plain};
+use crate::containers::{Tested, intervals, show};
 use crate::oracle_report::report_counts;
-use crate::{Tested, intervals, show};
 
 /// Shape of histories with 1,000 operations, of which 2 % crash.
 const LONG: Shape = Shape {
@@ -118,7 +118,7 @@ fn long_histories_with_crashed_takes_are_decided() {
     assert_long_decided::<Unordered>("bags", 20);
 }
 
-/// Run this test with `cargo test --release -p tribunal-checkers --test containers -- --ignored
+/// Run this test with `cargo test --release -p tribunal-checkers --test all -- --ignored
 /// --nocapture crashed::speed`.
 #[test]
 #[ignore = "a thousand histories of a thousand operations of each object; for measuring"]

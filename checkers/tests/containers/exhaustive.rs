@@ -2,9 +2,9 @@
 
 use tribunal_checkers::{Fifo, Lifo, Priority, Unordered};
 
-use crate::Tested;
-use crate::object::{Answer, Ask, Plain};
-use crate::single_algorithm::{Tally, check};
+use crate::containers::Tested;
+use crate::containers::object::{Answer, Ask, Plain};
+use crate::containers::single_algorithm::{Tally, check};
 
 /// All kinds of operations, each with an answer; `None` for a crashed operation.
 fn kinds() -> Vec<(Ask, Option<Answer>)> {

@@ -8,7 +8,7 @@ use tribunal_checkers::{
 };
 use tribunal_history::{Random, Seed};
 
-use crate::Tested;
+use crate::containers::Tested;
 
 type Asked<D> = (<Container<D> as Model>::Input, Option<<Container<D> as Model>::Output>);
 
@@ -104,7 +104,8 @@ fn check_finite_hint<D: Tested>() {
 }
 
 #[test]
-fn hints_agree_with_steps() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_hints_agree_with_steps() {
     check_step_hints::<Fifo>();
     check_step_hints::<Lifo>();
     check_step_hints::<Priority>();

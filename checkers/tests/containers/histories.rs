@@ -2,7 +2,7 @@
 
 use tribunal_history::Random;
 
-use crate::object::{Answer, Ask, Plain, Rule};
+use crate::containers::object::{Answer, Ask, Plain, Rule};
 
 /// Parameters of a random history.
 #[derive(Clone, Copy)]

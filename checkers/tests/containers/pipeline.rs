@@ -7,10 +7,10 @@ use tribunal_checkers::{
 };
 use tribunal_history::{Random, Seed};
 
-use crate::histories::{Shape, random_history};
-use crate::object::{Answer, Ask, Plain, Rule};
+use crate::containers::histories::{Shape, random_history};
+use crate::containers::object::{Answer, Ask, Plain, Rule};
+use crate::containers::{Tested, intervals, show};
 use crate::oracle_report::report_counts;
-use crate::{Tested, intervals, show};
 
 const HISTORY_COUNT: u64 = 6_000;
 
@@ -63,7 +63,8 @@ fn check_decisions<D: Tested>(name: &str, count: u64) {
 }
 
 #[test]
-fn decisions_agree_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_decisions_agree_with_the_oracle() {
     check_decisions::<Fifo>("queues", HISTORY_COUNT);
     check_decisions::<Lifo>("stacks", HISTORY_COUNT);
     check_decisions::<Priority>("priority queues", HISTORY_COUNT);
@@ -101,7 +102,8 @@ fn check_touching<D: Tested>(name: &str) {
 }
 
 #[test]
-fn operations_that_touch_count_as_overlapping() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_operations_that_touch_count_as_overlapping() {
     check_touching::<Fifo>("touching queues");
     check_touching::<Lifo>("stacks");
     check_touching::<Priority>("touching priority queues");

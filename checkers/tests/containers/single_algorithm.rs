@@ -9,10 +9,10 @@ use tribunal_checkers::{
 };
 use tribunal_history::Seed;
 
-use crate::histories::{Shape, random_history};
-use crate::object::{Answer, Ask, Plain};
+use crate::containers::histories::{Shape, random_history};
+use crate::containers::object::{Answer, Ask, Plain};
+use crate::containers::{Tested, intervals, show};
 use crate::oracle_report::report_counts;
-use crate::{Tested, intervals, show};
 
 /// Number of random histories for each object in the default run.
 const COUNT: u64 = 20_000;

@@ -1,5 +1,5 @@
 //! Speed of deciding and certifying a million operations on one object. Run with `cargo test
-//! --release -p tribunal-checkers --test containers -- --ignored --nocapture speed`.
+//! --release -p tribunal-checkers containers::speed -- --ignored --nocapture`.
 
 use std::collections::{BinaryHeap, VecDeque};
 use std::time::Duration;
@@ -9,8 +9,8 @@ use tribunal_checkers::{
 };
 use tribunal_history::{Random, Seed};
 
-use crate::object::{Answer, Ask, Plain, Rule};
-use crate::{Tested, intervals};
+use crate::containers::object::{Answer, Ask, Plain, Rule};
+use crate::containers::{Tested, intervals};
 
 /// Number of operations in a long history.
 const LONG: u64 = 1_000_000;

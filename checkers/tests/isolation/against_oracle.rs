@@ -3,11 +3,11 @@
 use tribunal_checkers::{Inference, IsolationLevel};
 use tribunal_history::{Seed, Verdict};
 
-use crate::oracle::{LEVELS, Level, Oracle, Promises, Rule};
+use crate::isolation::oracle::{LEVELS, Level, Oracle, Promises, Rule};
+use crate::isolation::samples::sample;
+use crate::isolation::store::{End, Mode, Shape, Txn, record, run};
+use crate::isolation::{checker, finding, level};
 use crate::oracle_report::report_counts;
-use crate::samples::sample;
-use crate::store::{End, Mode, Shape, Txn, record, run};
-use crate::{checker, finding, level};
 
 /// Compares the verdicts on `count` histories of up to `most` transactions.
 fn compare(has_lists: bool, (count, most): (u64, u64), levels: &[Level], promises: Promises) {
@@ -60,12 +60,14 @@ fn compare_longer(count: u64) {
 }
 
 #[test]
-fn lists_agree_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_lists_agree_with_the_oracle() {
     compare(true, (tribunal_sampling::sample(2_000), 6), &LEVELS, Promises::None);
 }
 
 #[test]
-fn registers_agree_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_registers_agree_with_the_oracle() {
     compare(false, (tribunal_sampling::sample(2_000), 6), &LEVELS, Promises::None);
 }
 

@@ -3,10 +3,10 @@
 use tribunal_checkers::{Cut, IsolationLevel};
 use tribunal_history::{Amendment, History, Record, Seed, ValueId, Verdict};
 
+use crate::isolation::samples::sample;
+use crate::isolation::store::{Mode, Shape, record, run};
+use crate::isolation::{checker, finding};
 use crate::oracle_report::report_counts;
-use crate::samples::sample;
-use crate::store::{Mode, Shape, record, run};
-use crate::{checker, finding};
 
 fn prefix(whole: &History, length: usize) -> Record {
     let mut history = History::new();
@@ -68,7 +68,8 @@ fn compare_short_histories(count: u64) {
 }
 
 #[test]
-fn short_histories_keep_their_verdicts() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_short_histories_keep_their_verdicts() {
     compare_short_histories(tribunal_sampling::sample(10_000));
 }
 
@@ -82,7 +83,8 @@ fn many_short_histories_keep_their_verdicts() {
 fn a_failed_attempt_stays_as_long_as_its_retry() {
     let script =
         "0 fail [append 1 1]\nthen\n0 ok [append 1 1] [append 2 1]\nthen\n0 ok [r 2 [1]]\n";
-    let cut = Cut::of(&crate::record(&crate::golden::log(script)).history, 4).unwrap();
+    let cut = Cut::of(&crate::isolation::record(&crate::isolation::golden::log(script)).history, 4)
+        .unwrap();
     assert_eq!(cut.is_dropped, [false; 6]);
 }
 

@@ -3,8 +3,8 @@
 use tribunal_checkers::{Inference, IsolationLevel};
 use tribunal_history::Verdict;
 
-use crate::golden::log;
-use crate::{checker, findings, level, record};
+use crate::isolation::golden::log;
+use crate::isolation::{checker, findings, level, record};
 
 /// Anomalies of lists, each with the steps of up to four transactions on the keys `x` and `y`. A
 /// fifth transaction fails.

@@ -5,11 +5,11 @@ use std::fmt::Write as _;
 use tribunal_checkers::{Budget, Checker, IsolationLevel};
 use tribunal_history::{Seed, Verdict};
 
-use crate::against_oracle::compare_samples;
-use crate::golden::log;
-use crate::oracle::{LEVELS, Promises, Rule};
-use crate::store::{End, Step, Txn};
-use crate::{checker, finding, findings, level, record};
+use crate::isolation::against_oracle::compare_samples;
+use crate::isolation::golden::log;
+use crate::isolation::oracle::{LEVELS, Promises, Rule};
+use crate::isolation::store::{End, Step, Txn};
+use crate::isolation::{checker, finding, findings, level, record};
 
 const UNCOMMITTED: IsolationLevel = IsolationLevel::READ_UNCOMMITTED;
 
@@ -62,7 +62,8 @@ fn compare(count: u64) {
 }
 
 #[test]
-fn lists_that_disagree_agree_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_lists_that_disagree_agree_with_the_oracle() {
     compare(2_000);
 }
 

@@ -5,14 +5,14 @@
 //! line
 //! `then` is between them.
 //!
-//! `TRIBUNAL_GOLDEN=rewrite cargo test -p tribunal-checkers --test isolation` replaces the expected
-//! output by the actual one. Review the difference afterwards.
+//! `TRIBUNAL_GOLDEN=rewrite cargo test -p tribunal-checkers isolation::golden` replaces the
+//! expected output by the actual one. Review the difference afterwards.
 
 use std::fmt::Write as _;
 
 use tribunal_checkers::Inference;
 
-use crate::{checker, finding, level, record};
+use crate::isolation::{checker, finding, level, record};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/isolation/golden.txt");
 

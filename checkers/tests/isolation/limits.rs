@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use tribunal_checkers::{Budget, Checker, IsolationLevel};
 use tribunal_history::{Cause, Seed, Verdict};
 
-use crate::store::{self, Mode, Shape};
-use crate::{checker, finding, record};
+use crate::isolation::store::{self, Mode, Shape};
+use crate::isolation::{checker, finding, record};
 
 const STRICT: IsolationLevel = IsolationLevel::STRICT_SERIALIZABLE;
 

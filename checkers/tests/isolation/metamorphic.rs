@@ -3,9 +3,9 @@
 use tribunal_checkers::{Checker, IsolationLevel};
 use tribunal_history::Verdict;
 
-use crate::samples::sample;
-use crate::store::{End, Txn, record};
-use crate::{checker, findings};
+use crate::isolation::samples::sample;
+use crate::isolation::store::{End, Txn, record};
+use crate::isolation::{checker, findings};
 
 /// Verdict and anomalies at every level.
 fn results(txns: &[Txn], has_lists: bool) -> Vec<(Verdict, Vec<String>)> {
@@ -69,7 +69,8 @@ fn check_relations(count: u64) {
 }
 
 #[test]
-fn weaker_levels_failures_and_timeouts_refute_nothing() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_weaker_levels_failures_and_timeouts_refute_nothing() {
     check_relations(300);
 }
 

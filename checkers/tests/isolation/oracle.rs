@@ -13,7 +13,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::store::{End, Step, Txn};
+use crate::isolation::store::{End, Step, Txn};
 
 /// Name of a level, and its definition.
 pub(crate) type Level = (&'static str, Rule, Order);

@@ -10,9 +10,9 @@ use std::fmt::Write as _;
 use tribunal_history::{Finding, Random, Seed, Verdict};
 use tribunal_sampling::sample;
 
+use crate::isolation::store::End;
+use crate::isolation::{checker, findings, level, record};
 use crate::oracle_report::report_counts;
-use crate::store::End;
-use crate::{checker, findings, level, record};
 
 type Table = BTreeMap<u64, u64>;
 
@@ -378,7 +378,7 @@ fn unknown_predicates_and_results_do_not_fit() {
 fn a_cycle_of_single_keys_hides_none_of_predicates() {
     let script = "0 ok [r 1 nil] [w 2 1]\n1 ok [r 2 nil] [w 1 1]\n\
         2 ok [rp [keys 5 7] []] [insert 5 1]\n3 ok [rp [keys 5 7] []] [insert 6 1]\n";
-    let history = record(&crate::golden::log(script));
+    let history = record(&crate::isolation::golden::log(script));
     let found = findings(checker(false, level("serializable")), &history);
     assert_eq!(found.iter().map(|it| &it.anomaly[..]).collect::<Vec<_>>(), ["G2-item", "G2"]);
 }
@@ -386,7 +386,7 @@ fn a_cycle_of_single_keys_hides_none_of_predicates() {
 #[test]
 fn a_transaction_sees_its_delete_before_it_writes_again() {
     let script = "0 ok [insert 1 5]\n1 ok [delete 1 5] [r 1 nil] [insert 1 6]\n";
-    let history = record(&crate::golden::log(script));
+    let history = record(&crate::isolation::golden::log(script));
     let found = findings(checker(false, level("serializable")), &history);
     assert_eq!(found[0].verdict, Verdict::Valid, "{found:#?}");
 }

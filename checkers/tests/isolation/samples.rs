@@ -2,7 +2,7 @@
 
 use tribunal_history::{Random, Seed};
 
-use crate::store::{Mode, Shape, Step, Txn, run};
+use crate::isolation::store::{Mode, Shape, Step, Txn, run};
 
 /// History with this number, of up to `most` transactions.
 pub(crate) fn sample(has_lists: bool, number: u64, most: u64) -> Vec<Txn> {

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use tribunal_history::reading::{ReadOptions, read_literally};
 use tribunal_history::{Record, Seed, Verdict};
 
-use crate::{checker, finding, level};
+use crate::isolation::{checker, finding, level};
 
 fn plume(text: &str) -> Record {
     let history =

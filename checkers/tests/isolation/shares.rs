@@ -2,8 +2,8 @@
 
 use tribunal_history::{Seed, Verdict};
 
-use crate::store::{End, Mode, Shape, Step, record, run};
-use crate::{checker, findings, level};
+use crate::isolation::store::{End, Mode, Shape, Step, record, run};
+use crate::isolation::{checker, findings, level};
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]

@@ -1,6 +1,6 @@
 //! Golden histories: pictures of histories, with the expected verdicts and explanations.
 //!
-//! `TRIBUNAL_GOLDEN=rewrite cargo test -p tribunal-checkers --test linearizability golden`
+//! `TRIBUNAL_GOLDEN=rewrite cargo test -p tribunal-checkers linearizability::golden`
 //! replaces the expected output by the actual one. Review the difference afterwards.
 
 use std::fmt::Write as _;

@@ -49,7 +49,8 @@ mod default_run {
     const HISTORY_COUNT: u64 = 60_000;
 
     #[test]
-    fn registers_with_repeated_values_agree_with_the_oracle() {
+    #[ignore = "slow; .ci/slow-tests runs it"]
+    fn slow_test_registers_with_repeated_values_agree_with_the_oracle() {
         super::registers_with_repeated_values_agree_with_the_oracle(super::sample(HISTORY_COUNT));
     }
 
@@ -59,7 +60,8 @@ mod default_run {
     }
 
     #[test]
-    fn maps_agree_with_the_oracle() {
+    #[ignore = "slow; .ci/slow-tests runs it"]
+    fn slow_test_maps_agree_with_the_oracle() {
         super::maps_agree_with_the_oracle(super::sample(HISTORY_COUNT));
     }
 }

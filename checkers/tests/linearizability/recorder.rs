@@ -152,7 +152,8 @@ impl Object for Maps {
 }
 
 #[test]
-fn maps_of_plain_values_agree_with_brute_force() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_maps_of_plain_values_agree_with_brute_force() {
     for (name, object) in [
         ("one key", Maps { keys: 1, unique: false }),
         ("unique", Maps { keys: 1, unique: true }),

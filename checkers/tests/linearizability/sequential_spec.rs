@@ -67,7 +67,8 @@ fn compare(name: &str, one: impl Fn(&mut Random) -> (bool, Verdict)) {
 }
 
 #[test]
-fn registers_agree_with_stateright() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_registers_agree_with_stateright() {
     let ask = |random: &mut Random| match random.chance(1, 2) {
         true => RegisterOp::Write(random.below(3)),
         false => RegisterOp::Read,

@@ -100,7 +100,8 @@ fn compare(count: u64) {
 }
 
 #[test]
-fn dropping_superseded_operations_changes_no_verdict() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_dropping_superseded_operations_changes_no_verdict() {
     compare(1_500);
 }
 

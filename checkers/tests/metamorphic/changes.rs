@@ -2,8 +2,8 @@
 
 use tribunal_history::{ErrorClass, Function, Outcome, Random, Verdict};
 
-use crate::objects::Object;
-use crate::plan::{Call, Plan, Step};
+use crate::metamorphic::objects::Object;
+use crate::metamorphic::plan::{Call, Plan, Step};
 
 /// Function that changes a history; `None` if the change does not apply.
 type Make = fn(&Object, &mut Random, &Plan) -> Option<Plan>;

@@ -4,7 +4,7 @@ use tribunal_history::{
     ErrorClass, Function, History, Nanos, Operation, Outcome, ProcessId, Random, Value,
 };
 
-use crate::objects::Object;
+use crate::metamorphic::objects::Object;
 
 /// Operation with its outcome.
 #[derive(Clone, Debug)]

@@ -1,7 +1,5 @@
 //! Random histories of any object, and an oracle that tries every order.
 
-#![allow(dead_code, reason = "every test file uses another part")]
-
 use std::fmt::Debug;
 
 use tribunal_checkers::{

@@ -1,7 +1,7 @@
 //! Shared code of the tests: a random store that mostly behaves correctly, and an oracle that tries
 //! every order.
 
-#![allow(dead_code, reason = "every test file uses another part of the rig")]
+#![allow(dead_code, reason = "the unit tests use only a part of the rig")]
 
 pub(crate) mod picture;
 

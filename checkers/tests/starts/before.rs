@@ -6,9 +6,9 @@ use tribunal_history::{
     ValueId, Verdict,
 };
 
-use crate::objects::{COUNTER, QUEUE, SET, TRANSACTIONS, number};
-use crate::plain::{Object, items, list, random_history};
-use crate::{judged, numbers, shown};
+use crate::starts::objects::{COUNTER, QUEUE, SET, TRANSACTIONS, number};
+use crate::starts::plain::{Object, items, list, random_history};
+use crate::starts::{judged, numbers, shown};
 
 const HISTORY_COUNT: u64 = 2_000;
 
@@ -159,7 +159,8 @@ fn exchanged(history: &History, first: &Value) -> History {
 }
 
 #[test]
-fn forks_do_not_depend_on_the_initial_value() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_forks_do_not_depend_on_the_initial_value() {
     let forks = Object {
         ask: |random, number| {
             let step = |name, key, value| list(vec![Value::text(name), Value::Int(key), value]);

@@ -2,9 +2,13 @@
 
 use tribunal_history::{Function, Random, Value};
 
-use crate::plain::{Object, items, list};
+use crate::starts::plain::{Object, items, list};
 
-const fn object(model: &'static str, step: crate::plain::Step, ask: crate::plain::Ask) -> Object {
+const fn object(
+    model: &'static str,
+    step: crate::starts::plain::Step,
+    ask: crate::starts::plain::Ask,
+) -> Object {
     Object { model, step, ask, keys: 1 }
 }
 

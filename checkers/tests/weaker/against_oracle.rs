@@ -10,11 +10,11 @@ use tribunal_history::{
 };
 use tribunal_sampling::sample;
 
-use crate::definitions::{self, CausalModel, Op};
-use crate::histories::{self, Shape};
 use crate::oracle_report::report_counts;
 use crate::rig::{judge, show};
-use crate::timed::{compare_convergence, compare_staleness};
+use crate::weaker::definitions::{self, CausalModel, Op};
+use crate::weaker::histories::{self, Shape};
+use crate::weaker::timed::{compare_convergence, compare_staleness};
 
 /// Number of histories for each model in the default run.
 const COUNT: u64 = 10_000;
@@ -183,12 +183,14 @@ fn models_agree_with_their_definitions() {
 }
 
 #[test]
-fn causal_consistency_agrees_with_its_definition() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_causal_consistency_agrees_with_its_definition() {
     compare_causal_model(sample(COUNT), CausalModel::Weak);
 }
 
 #[test]
-fn causal_convergence_agrees_with_its_definition() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_causal_convergence_agrees_with_its_definition() {
     compare_causal_model(sample(COUNT), CausalModel::Convergent);
 }
 
@@ -217,7 +219,8 @@ fn with_more_sessions(history: &History) -> History {
 }
 
 #[test]
-fn more_sessions_do_not_change_a_verdict() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_more_sessions_do_not_change_a_verdict() {
     for history in histories("spread", 4_000, UNIQUE) {
         let wide = with_more_sessions(&history);
         let checkers: [&dyn Checker; 4] = [

@@ -7,9 +7,9 @@ use tribunal_checkers::{BoundedStaleness, Budget, Checker};
 use tribunal_history::{Nanos, Record, Seed, Verdict};
 use tribunal_sampling::sample;
 
-use crate::histories::{self, Shape};
-use crate::litmus::{decided, findings};
 use crate::rig::show;
+use crate::weaker::histories::{self, Shape};
+use crate::weaker::litmus::{decided, findings};
 
 /// Pairs of models of which the first implies the second. `guarantees` stands for all four session
 /// guarantees.

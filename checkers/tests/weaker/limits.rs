@@ -188,7 +188,7 @@ fn a_long_cycle_has_a_small_witness() {
 }
 
 /// Measures the speed of each model. Run with `cargo test --release -p
-/// tribunal-checkers --test weaker -- --ignored speed --nocapture`.
+/// tribunal-checkers weaker::limits -- --ignored --nocapture`.
 #[test]
 #[ignore = "a measurement; a million operations take seconds in release mode"]
 fn speed_of_a_million_operations() {

@@ -1,7 +1,7 @@
 //! Litmus tests from the literature: pictures of histories, with the expected findings of every
 //! checker.
 //!
-//! `TRIBUNAL_GOLDEN=rewrite cargo test -p tribunal-checkers --test weaker` replaces the expected
+//! `TRIBUNAL_GOLDEN=rewrite cargo test -p tribunal-checkers weaker::litmus` replaces the expected
 //! findings by the actual ones. Review the difference afterwards. [`VERDICTS`] repeats the verdicts
 //! as the literature states them.
 

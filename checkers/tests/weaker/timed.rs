@@ -7,11 +7,11 @@ use tribunal_history::{
     Injection, Nanos, PlannedFault, PlannedKind, Record, Targets, Value, Verdict,
 };
 
-use crate::against_oracle::{UNIQUE, histories};
-use crate::definitions::{Op, operations, some_choice};
-use crate::histories::Shape;
 use crate::oracle_report::report_counts;
 use crate::rig::{judge, picture, show};
+use crate::weaker::against_oracle::{UNIQUE, histories};
+use crate::weaker::definitions::{Op, operations, some_choice};
+use crate::weaker::histories::Shape;
 
 /// Operation with its times in nanoseconds. A crashed operation has the largest number as its end.
 struct Timed {

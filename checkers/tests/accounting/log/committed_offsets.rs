@@ -6,7 +6,7 @@ use tribunal_history::{EventKind, Finding, Seed, Verdict};
 use super::lines_of;
 use super::operation::Step;
 use super::world::{Setup, simulate};
-use crate::script::{history, judge, judge_script, lines};
+use crate::accounting::script::{history, judge, judge_script, lines};
 
 pub(super) const AHEAD: &str = "committed offset ahead";
 

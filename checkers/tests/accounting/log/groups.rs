@@ -3,7 +3,7 @@
 use tribunal_checkers::accounting::Log;
 use tribunal_history::{Seed, Verdict};
 
-use crate::script::judge_script;
+use crate::accounting::script::judge_script;
 
 /// Verdict on operations such as `send 0, poll 0`, each of a member of its own, and a last poll of
 /// the whole partition. A message has the value of its offset.
@@ -70,7 +70,8 @@ fn has_order(left: &[Call], stored: u64) -> bool {
 }
 
 #[test]
-fn the_last_list_of_commits_agrees_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_the_last_list_of_commits_agrees_with_the_oracle() {
     let mut unknown = 0;
     for seed in 0..2_000 {
         let (mut random, mut events) = (Seed(seed).random(), [0, 0, 1, 1, 2, 2, 3, 3]);

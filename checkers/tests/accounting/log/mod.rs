@@ -19,8 +19,8 @@ use self::defects::{DEFECTS, plant};
 use self::operation::{Asked, Notation, Op, PARTITIONS, Step, list};
 use self::oracle::Rules;
 use self::world::{Setup, push, simulate};
+use crate::accounting::script::{Line, history, judge, judge_script, lines};
 use crate::oracle_report::report_counts;
-use crate::script::{Line, history, judge, judge_script, lines};
 
 const NUMBERS: Notation = Notation { name: |partition| Value::Int(partition as i64), map: list };
 
@@ -168,7 +168,8 @@ fn compare_with_oracle(count: u64) -> BTreeMap<String, u64> {
 }
 
 #[test]
-fn logs_agree_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_logs_agree_with_the_oracle() {
     let met = compare_with_oracle(8_000);
     // Planted defects cover the cycles, which need more luck.
     for name in Log::new().anomalies().into_iter().filter(|name| !name.starts_with("G1c")) {
@@ -184,7 +185,8 @@ fn a_million_logs_agree_with_the_oracle() {
 }
 
 #[test]
-fn a_log_in_either_notation_is_judged_alike() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_log_in_either_notation_is_judged_alike() {
     for number in 0..4_000 {
         let mut ops = small_run(&mut Seed(2).child_at("notation", number).random(), false);
         let [ours, theirs] = [0, 1 + 2 * (number % 4)].map(|form| {
@@ -197,7 +199,8 @@ fn a_log_in_either_notation_is_judged_alike() {
 }
 
 #[test]
-fn a_correct_log_is_valid() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_correct_log_is_valid() {
     for number in 0..1_000 {
         let mut random = Seed(4).child_at("log", number).random();
         // Long runs repeat values only as those of a workload do.

@@ -12,7 +12,7 @@ pub(crate) use transactions::RegistersObject;
 
 use tribunal_history::{EventKind, Random, Value};
 
-use crate::script::Line;
+use crate::accounting::script::Line;
 
 /// Object that behaves correctly.
 pub(crate) trait Object {

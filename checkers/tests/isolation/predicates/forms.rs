@@ -2,8 +2,8 @@
 
 use tribunal_history::{Finding, Verdict};
 
-use crate::golden::log;
-use crate::{checker, finding, level, record};
+use crate::isolation::golden::log;
+use crate::isolation::{checker, finding, level, record};
 
 fn judged(log: &str, name: &str) -> Finding {
     finding(checker(false, level(name)), &record(log))

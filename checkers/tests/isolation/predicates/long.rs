@@ -4,7 +4,7 @@ use tribunal_checkers::{Budget, Checker};
 use tribunal_history::{Seed, Verdict};
 
 use super::{End, Isolation, Statement, Txn, has_cases, judged, log, run, swap_times};
-use crate::{checker, level, record};
+use crate::isolation::{checker, level, record};
 
 const COUNT: usize = 2_000;
 
@@ -82,7 +82,7 @@ fn a_planted_phantom_has_a_short_witness() {
         "[delete 901 1] [insert 903 3]",
     ]));
     for name in ["read-atomic", "causal", "snapshot-isolation", "strict-serializable"] {
-        let found = crate::finding(checker(false, level(name)), &history);
+        let found = crate::isolation::finding(checker(false, level(name)), &history);
         assert_eq!(found.verdict, Verdict::Invalid, "{name}: {found:#?}");
         assert!(found.anomaly == "G-single" && has_cases(&found), "{name}: {found:#?}");
         assert_eq!(found.witness.unwrap().operations.len(), 2, "{name}");
@@ -100,7 +100,7 @@ fn a_long_fork_has_no_schedule_but_is_causal() {
     ]));
     for (name, verdict) in [("prefix", Verdict::Invalid), ("causal", Verdict::Valid)] {
         assert_eq!(
-            crate::finding(checker(false, level(name)), &history).verdict,
+            crate::isolation::finding(checker(false, level(name)), &history).verdict,
             verdict,
             "{name}"
         );
@@ -117,9 +117,9 @@ fn crashed_deletes_do_not_hide_a_row_that_returns() {
             false => format!("{it} info [delete 0 nil]\n"),
         };
         let script = (1..=20).map(crashed).collect::<String>() + rest;
-        let history = record(&crate::golden::log(&script));
+        let history = record(&crate::isolation::golden::log(&script));
         for name in ["strict-serializable", "causal"] {
-            let found = crate::finding(checker(false, level(name)), &history);
+            let found = crate::isolation::finding(checker(false, level(name)), &history);
             assert_eq!(found.verdict, Verdict::Invalid, "{name}: {found:#?}");
             assert!(found.cost.states < states, "{name}: {:?}", found.cost);
         }

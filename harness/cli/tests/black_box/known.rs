@@ -61,7 +61,8 @@ impl Project {
 }
 
 #[test]
-fn an_added_finding_keeps_its_verdict_and_ends_with_0() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_an_added_finding_keeps_its_verdict_and_ends_with_0() {
     let project = Project::knowing("\u{feff}# ours\r\n# too");
     project.stale("run --seed 3").exits(1).prints("New finding: raft, linearizable: stale read");
     project.call("known add latest --note <b>\"é\\").exits(0).prints("after = [\"partition\"]");
@@ -126,7 +127,8 @@ fn a_batch_goes_on_and_lists_findings_with_their_nights() {
 }
 
 #[test]
-fn campaigns_merges_and_jobs_take_known_findings_along() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_campaigns_merges_and_jobs_take_known_findings_along() {
     let project = Project::knowing(ENTRY);
     let campaign = "name = 'night'\n[[matrix]]\nclusters = ['sim']\nnemeses = ['isolate-leader']\n\
                     bugs = ['read.local_leader']\nsystems = ['raft']\nnodes = 3\n\
@@ -197,7 +199,8 @@ fn the_list_warns_of_slips_and_reads_a_bare_day() {
 }
 
 #[test]
-fn nothing_is_added_to_a_list_in_brackets() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_nothing_is_added_to_a_list_in_brackets() {
     let project = Project::knowing("finding = []");
     project.stale("run --seed 3").exits(1);
     project.call("known add --note open").exits(64).prints("as a table [[finding]]");

@@ -35,7 +35,8 @@ fn long_test_listed_commands_find_their_bugs_and_spare_correct_nodes() {
 }
 
 #[test]
-fn a_stopped_clock_makes_a_stale_read_expected() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_stopped_clock_makes_a_stale_read_expected() {
     let command = "run --cluster sim --seed 1 --runs 12 --option reads=lease \
                    --nemesis isolate-leader,clock:freeze --overlap";
     let args: Vec<&str> = command.split(' ').collect();

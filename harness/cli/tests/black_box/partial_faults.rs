@@ -173,7 +173,8 @@ fn a_slow_node_serves_and_its_world_repeats() {
 }
 
 #[test]
-fn a_wipe_accuses_only_a_system_that_claims_it() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_wipe_accuses_only_a_system_that_claims_it() {
     let Some(tribunal) = store().filter(|_| has_worlds()) else { return };
     let wiped = |claim, targets, flags| {
         run(&tribunal, claim, json!([wipe(targets)]), &format!("--cluster virtual {flags}"))

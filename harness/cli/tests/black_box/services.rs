@@ -60,7 +60,8 @@ fn services_work_on_every_log() {
 
 /// In these runs, messages overtake each other, or a node misses a change of the ring.
 #[test]
-fn shards_in_raft_groups_recover_after_they_moved() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_shards_in_raft_groups_recover_after_they_moved() {
     let flags = "--system two-phase-commit --workload rebalance --option shards=raft --swarm";
     for seed in [15, 22, 38] {
         simulate(&Tribunal::new(), &format!("{flags} --seed {seed}")).exits(0);

@@ -171,7 +171,8 @@ fn interrupt_at(tribunal: &Tribunal, words: &str) -> String {
 }
 
 #[test]
-fn an_interrupt_leaves_the_smallest_failure_so_far() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_an_interrupt_leaves_the_smallest_failure_so_far() {
     let tribunal = Tribunal::new();
     let runs = failing(&tribunal, "wal.ack_before_fsync", (10, 1));
     let before = json(&runs[0].join("plan.json"));
@@ -245,7 +246,8 @@ fn a_run_without_a_violation_has_nothing_to_shrink() {
 }
 
 #[test]
-fn a_plan_of_another_version_is_refused() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_plan_of_another_version_is_refused() {
     let tribunal = stale();
     let plan = changed(&tribunal, |plan| {
         plan["tribunal_plan"] = 2.into();

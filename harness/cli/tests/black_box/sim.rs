@@ -48,7 +48,8 @@ fn verify_confirms_a_correct_run() {
 }
 
 #[test]
-fn verify_confirms_a_run_stopped_by_its_violation() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_verify_confirms_a_run_stopped_by_its_violation() {
     let tribunal = Tribunal::new();
     let planted = ["--bug", "read.local_leader", "--nemesis", "isolate-leader"];
     let args = ["run", "--cluster", "sim", "--seed", "1", "--stop-on-violation", "--verify"];

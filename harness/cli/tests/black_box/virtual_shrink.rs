@@ -40,7 +40,8 @@ impl Subject {
 }
 
 #[test]
-fn a_plan_and_a_test_repeat_a_run_with_fitted_faults() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_plan_and_a_test_repeat_a_run_with_fitted_faults() {
     let Some(subject) = Subject::new() else { return };
     let history = subject.stored("history.jsonl");
     subject.call("run --plan latest").exits(1);

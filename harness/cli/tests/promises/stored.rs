@@ -91,7 +91,7 @@ fn tells_of_another_version(release: &Release, ended: Ended) {
 fn a_stored_failure_is_shrunk_if_it_still_fails() {
     for release in &RELEASES {
         let place = Place::of(release);
-        let ended = place.call(&["shrink", release.stale, "--time-limit", "5s"]);
+        let ended = place.call(&["shrink", release.stale, "--time-limit", "1s"]);
         match ended.code {
             Some(1) => drop(ended.prints("shrunk linearizable")),
             _ => drop(ended.exits(64).prints("another version may behave differently")),

@@ -43,6 +43,8 @@ fn the_server_is_linearizable() {
 
 #[test]
 fn a_cache_gives_stale_reads() {
-    let run = test(true).run().unwrap();
+    // The caches never agree again, so the final reads would wait for the whole limit.
+    let run = test(true).set("recovery-limit", "3s").run().unwrap();
     assert_eq!(run.status(), Status::Invalid, "{run}");
+    assert!(run.to_string().contains("not linearizable"), "{run}");
 }

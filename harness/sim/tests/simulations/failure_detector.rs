@@ -40,7 +40,8 @@ fn both_detectors_suspect_crashed_servers_only() {
 }
 
 #[test]
-fn a_detector_without_a_minimum_deviation_is_wrong() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_detector_without_a_minimum_deviation_is_wrong() {
     let conditions = Conditions { delay: Delay::TAIL, ..Conditions::LOCAL };
     let found = |bug, seed| {
         let trial = Trial { bug, conditions, ..trial("none", accrual, seed) };

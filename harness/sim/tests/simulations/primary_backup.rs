@@ -110,7 +110,8 @@ fn an_asynchronous_primary_loses_acknowledged_changes() {
 }
 
 #[test]
-fn the_server_with_the_highest_id_may_lack_changes() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_the_server_with_the_highest_id_may_lack_changes() {
     let nemeses = ["isolate-leader", "leader-kill-cycle", "partition,kill"];
     assert_losses_are_expected("primary-backup-bully", &nemeses);
 }

@@ -16,7 +16,8 @@ fn trial_under(nemesis: &'static str, seed: u64) -> Trial {
 }
 
 #[test]
-fn runs_are_clean_under_each_process_fault() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_runs_are_clean_under_each_process_fault() {
     for (nemesis, family) in [
         ("rolling-restart", FaultFamily::Kill),
         ("crash-at-write", FaultFamily::Power),

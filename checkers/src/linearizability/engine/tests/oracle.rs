@@ -98,22 +98,26 @@ fn compare<T: SmallModel>(name: &str, model: &T, count: u64) {
 const HISTORIES: u64 = 5_000;
 
 #[test]
-fn random_registers_agree_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_random_registers_agree_with_the_oracle() {
     compare("register", &Cell::register(), HISTORIES);
 }
 
 #[test]
-fn random_maps_agree_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_random_maps_agree_with_the_oracle() {
     compare("map", &Cell::kv(), HISTORIES);
 }
 
 #[test]
-fn random_queues_agree_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_random_queues_agree_with_the_oracle() {
     compare("queue", &Queue, HISTORIES);
 }
 
 #[test]
-fn random_counters_agree_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_random_counters_agree_with_the_oracle() {
     compare("counter", &Counter, HISTORIES);
 }
 

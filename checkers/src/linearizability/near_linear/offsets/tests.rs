@@ -95,7 +95,8 @@ fn a_million_random_logs_agree_with_the_oracle() {
 }
 
 #[test]
-fn every_log_of_three_operations_is_judged_correctly() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_every_log_of_three_operations_is_judged_correctly() {
     let mut kinds = Vec::new();
     for number in [1, 2] {
         let send = LogInput::Send(value(number));

@@ -59,7 +59,8 @@ const SMALL: Shape = Shape { operations: 9, clients: 4, crash_every: 4, lie_ever
 const WIDE: Shape = Shape { operations: 12, clients: 7, crash_every: 20, lie_every: 4 };
 
 #[test]
-fn random_registers_agree_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_random_registers_agree_with_the_oracle() {
     assert!(compare_random("registers", 15_000, SMALL) <= 8);
     assert!(compare_random("wide registers", 5_000, WIDE) <= 8);
 }

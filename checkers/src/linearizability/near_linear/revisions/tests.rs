@@ -90,7 +90,8 @@ fn a_million_random_revisions_agree_with_the_oracle() {
 }
 
 #[test]
-fn every_register_of_three_operations_is_judged_correctly() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_every_register_of_three_operations_is_judged_correctly() {
     let at =
         |number: u64, revision| VersionedOutput::At(Version { value: value(number), revision });
     let mut kinds = vec![(VersionedInput::Read, Some(VersionedOutput::At(Version::FIRST)))];

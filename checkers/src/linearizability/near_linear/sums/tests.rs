@@ -51,7 +51,8 @@ const SMALL: Shape = Shape { operations: 9, clients: 4, crash_every: 5, lie_ever
 const WIDE: Shape = Shape { operations: 11, clients: 6, crash_every: 20, lie_every: 8 };
 
 #[test]
-fn random_numbers_agree_with_the_oracle() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_random_numbers_agree_with_the_oracle() {
     compare_random("units", 10_000, (SMALL, 1), 85);
     compare_random("sums", 10_000, (WIDE, 3), 90);
 }

@@ -36,7 +36,8 @@ fn slow_test_the_jobs_change_no_world_but_a_shard_does() {
 }
 
 #[test]
-fn a_finding_is_tried_live_and_stays_if_it_passes_there() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_finding_is_tried_live_and_stays_if_it_passes_there() {
     if !has_worlds() || !has_program("python3") {
         return;
     }

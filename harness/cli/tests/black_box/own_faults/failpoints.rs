@@ -22,7 +22,8 @@ fn crashing(tribunal: &Tribunal, script: &str, keys: &str) -> Ended {
 }
 
 #[test]
-fn the_crash_that_a_fault_asks_for_is_its_evidence() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_the_crash_that_a_fault_asks_for_is_its_evidence() {
     if !has_program("redis-server") {
         return;
     }
@@ -71,7 +72,8 @@ fn a_point_that_never_fires_is_no_pass() {
 }
 
 #[test]
-fn a_schedule_takes_only_arguments_from_the_list() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_schedule_takes_only_arguments_from_the_list() {
     if !has_program("redis-server") {
         return;
     }

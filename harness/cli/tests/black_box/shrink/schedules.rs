@@ -52,7 +52,8 @@ fn a_plan_alone_repeats_its_triggers_also_from_a_pipe() {
 }
 
 #[test]
-fn a_run_with_triggers_is_repeated_shrunk_and_retested() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_run_with_triggers_is_repeated_shrunk_and_retested() {
     let tribunal = Tribunal::new();
     let schedule = tribunal.file("sequence.json", SEQUENCE);
     let run = "run --cluster sim --seed 1 --nodes 3 --time-limit 7s --rate 60 --verify";

@@ -3,19 +3,15 @@
 
 mod locks;
 mod numbers;
-#[path = "../objects/mod.rs"]
-mod objects;
-#[path = "../oracle_report/mod.rs"]
-mod oracle_report;
 mod overlapping_holds;
 mod semaphores;
 mod sets;
 mod transactions;
 
+use crate::objects::{In, Object, Out, SMALL, Shape, check_hints, compare, random_history};
+use crate::oracle_report::report_counts;
 use locks::{Fenced, Locks};
 use numbers::{Counters, Ids};
-use objects::{In, Object, Out, SMALL, Shape, check_hints, compare, random_history};
-use oracle_report::report_counts;
 use semaphores::Semaphores;
 use sets::Sets;
 use transactions::Transactions;
@@ -87,12 +83,14 @@ fn compare_transactions(count: u64) {
 }
 
 #[test]
-fn sets_agree_with_brute_force() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_sets_agree_with_brute_force() {
     compare_sets(sample(COUNT));
 }
 
 #[test]
-fn counters_agree_with_brute_force() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_counters_agree_with_brute_force() {
     compare_counters(sample(COUNT));
 }
 
@@ -102,7 +100,8 @@ fn ids_agree_with_brute_force() {
 }
 
 #[test]
-fn locks_agree_with_brute_force() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_locks_agree_with_brute_force() {
     compare_locks(sample(COUNT));
 }
 

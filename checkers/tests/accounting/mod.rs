@@ -1,8 +1,6 @@
 //! Tests of the checkers that count elements and sums instead of searching for an order.
 
 mod oracle;
-#[path = "../oracle_report/mod.rs"]
-mod oracle_report;
 mod script;
 mod world;
 

@@ -1,10 +1,5 @@
 //! Tests of the weaker models: against their definitions, the literature, and each other.
 
-#[path = "../oracle_report/mod.rs"]
-mod oracle_report;
-#[path = "../rig/mod.rs"]
-mod rig;
-
 mod against_oracle;
 mod corner_cases;
 mod definitions;

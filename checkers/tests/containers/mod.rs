@@ -9,8 +9,6 @@ mod golden;
 mod hints;
 mod histories;
 mod object;
-#[path = "../oracle_report/mod.rs"]
-mod oracle_report;
 mod pipeline;
 mod single_algorithm;
 mod speed;

@@ -8,8 +8,6 @@ mod golden;
 mod limits;
 mod metamorphic;
 mod oracle;
-#[path = "../oracle_report/mod.rs"]
-mod oracle_report;
 mod predicates;
 mod samples;
 mod sessions;

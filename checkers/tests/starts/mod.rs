@@ -2,15 +2,13 @@
 
 mod before;
 mod objects;
-#[path = "../oracle_report/mod.rs"]
-mod oracle_report;
 mod page;
 mod plain;
 
+use crate::oracle_report::report_counts;
 use objects::{
     COUNTER, FETCH_ADD, LIST, LOG, MAP, QUEUE, REGISTER, SET, STACK, TRANSACTIONS, VERSIONED,
 };
-use oracle_report::report_counts;
 use plain::{Object, is_legal, list, random_history};
 use tribunal_checkers::{Budget, Settings, find_checker};
 use tribunal_history::{
@@ -139,7 +137,8 @@ fn versions_and_transactions() -> Vec<Begun> {
 }
 
 #[test]
-fn registers_and_maps_begin_with_any_value() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_registers_and_maps_begin_with_any_value() {
     compare(&registers_and_maps(), sample(COUNT));
 }
 
@@ -232,7 +231,8 @@ fn exchanged(history: &History, first: &Value) -> History {
 }
 
 #[test]
-fn weaker_models_do_not_depend_on_the_initial_value() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_weaker_models_do_not_depend_on_the_initial_value() {
     const MODELS: [&str; 10] = [
         "sequential",
         "sequential-per-key",

@@ -8,8 +8,6 @@
 mod changes;
 mod objects;
 mod plan;
-#[path = "../rig/mod.rs"]
-mod rig;
 
 use changes::Change;
 use objects::{OBJECTS, Object};
@@ -33,7 +31,7 @@ fn checker(object: &Object) -> Box<dyn Checker> {
 }
 
 fn verdict(checker: &dyn Checker, plan: &Plan) -> Verdict {
-    let finding = rig::judge(checker, &plan.history());
+    let finding = crate::rig::judge(checker, &plan.history());
     assert!(!finding.is_defect(), "{finding:#?}");
     finding.verdict
 }
@@ -59,7 +57,8 @@ fn compare_verdicts(object: &Object, name: &str, change: Change) -> Tally {
         let Some(changed) = change.of(object, &mut random, &plan) else { continue };
         let (before, after) = (verdict(&*checker, &plan), verdict(&*checker, &changed));
         let words = || {
-            let (plan, changed) = (rig::show(&plan.history()), rig::show(&changed.history()));
+            let (plan, changed) =
+                (crate::rig::show(&plan.history()), crate::rig::show(&changed.history()));
             format!("{name} of {} {number}: {before}, then {after}\n{plan}\n{changed}", object.name)
         };
         match (before, after) {
@@ -163,7 +162,8 @@ fn every_object_has_histories_of_both_verdicts() {
 /// The verdict on several keys is the worst verdict on one of them. It does not depend on the names
 /// of the keys, or on the order in which their operations alternate.
 #[test]
-fn keys_are_judged_separately() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_keys_are_judged_separately() {
     for object in OBJECTS.iter().filter(|object| object.has_keys) {
         let checker = checker(object);
         for number in 0..COUNT / 2 {
@@ -176,7 +176,7 @@ fn keys_are_judged_separately() {
                 let all = together(&mut random, &plans);
                 let found = verdict(&*checker, &all);
                 assert_eq!(found, expected, "{} {number}\n{}", object.name, {
-                    rig::show(&all.history())
+                    crate::rig::show(&all.history())
                 });
             }
         }

@@ -1,0 +1,15 @@
+//! Tests of all checkers. They are one program, which compiles the generic searches once.
+
+// Shared by the tests.
+mod objects;
+mod oracle_report;
+mod rig;
+
+mod accounting;
+mod containers;
+mod isolation;
+mod linearizability;
+mod metamorphic;
+mod models;
+mod starts;
+mod weaker;
