@@ -20,6 +20,10 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+          # The gate compares the change with its base.
+          fetch-depth: 0
       # Ubuntu forbids user namespaces, and the tests of that cluster would skip.
       - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - run: .ci/run
+      - env:
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+        run: .ci/run --since "$BASE"
