@@ -6,6 +6,7 @@ mod many;
 pub(crate) use args::CheckArgs;
 
 use std::path::Path;
+use std::time::Instant;
 
 use tribunal_engine::RunFolder;
 use tribunal_history::reading::ReadOptions;
@@ -54,7 +55,8 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
         refuse_overwrite(&targets, report, &cli.store)?;
     }
     unoptimised::note_if_large(targets.iter().filter_map(|it| size(it, &cli.store)).sum());
-    let exit = match &targets[..] {
+    let began = Instant::now();
+    let checked = match &targets[..] {
         // For a pattern that matches one file, print a list with one result, so that the form of
         // the JSON output does not depend on the number of matches.
         [target] if args.targets.len() == 1 && names(&args.targets[0], target) => {
@@ -65,8 +67,12 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
             Err(Failure::new(Exit::Usage, message, "check one of them alone"))
         }
         _ => many::command(cli, &judge, &targets),
-    }?;
+    };
     unoptimised::note_if_slow();
+    if began.elapsed() >= limit.to_duration() {
+        unoptimised::note();
+    }
+    let exit = checked?;
     if exit == Exit::Invalid && cli.known.path().is_some_and(|it| it.is_file()) {
         output::progress(
             "note: known findings do not change the exit code of check; to try an entry, use \

@@ -38,7 +38,8 @@ pub(crate) fn command(cli: &Cli, args: &ReplayArgs) -> Result<Exit, Failure> {
     }
     let (mut worst, mut documents) = (None, Vec::new());
     for name in &args.runs {
-        let context = cli.context();
+        let is_repeated = args.inevitable || args.times.is_some_and(|times| times > 1);
+        let context = if is_repeated { cli.context_of_many_runs() } else { cli.context() };
         let replayed = project::for_stored(&context, &flags, &args.project, name).and_then(|it| {
             (settings.system, settings.maelstrom) = (it.system, it.maelstrom);
             if args.inevitable {

@@ -60,7 +60,7 @@ impl Cli {
         context
     }
 
-    /// The same for a batch, a campaign, a hunt or shrinking.
+    /// The same for a command that performs many runs, such as a batch or a hunt.
     pub(crate) fn context_of_many_runs(&self) -> Context {
         let mut context = self.context();
         context.observer = Arc::new(Terminal { has_many_runs: true, ..Terminal::default() });

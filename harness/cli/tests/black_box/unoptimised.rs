@@ -29,6 +29,32 @@ fn batches_hunts_and_searches_have_one_note() {
 }
 
 #[test]
+fn a_regression_test_has_one_note() {
+    let file = "../../fixtures/regressions/gossip-lost-write.json";
+    assert_noted(call(&format!("run --plan {file} --runs 1")));
+}
+
+#[test]
+fn a_missed_threshold_has_a_note() {
+    assert_noted(call(&format!("run {SMALL} --threshold throughput>100000")).exits(5));
+}
+
+#[test]
+fn a_check_that_reaches_its_time_limit_has_a_note() {
+    // The values repeat, so the checker must search.
+    let event = |process: u32, kind: &str, function: &str, value: u32| {
+        format!("{{:process {process} :type :{kind} :f :{function} :value {value}}}\n")
+    };
+    let writes = (1..=2000).map(|it| event(it, "invoke", "write", it % 50));
+    let reads =
+        (0..=2000).flat_map(|it| ["invoke", "ok"].map(|kind| event(0, kind, "read", it % 50)));
+    let tribunal = Tribunal::new();
+    let file = tribunal.file("history.edn", &writes.chain(reads).collect::<String>());
+    let check = ["check", file.to_str().unwrap(), "--model=register", "--time-limit=1ms"];
+    assert_noted(tribunal.call(&check).exits(2));
+}
+
+#[test]
 fn a_single_run_a_dry_run_and_a_refusal_have_no_note() {
     assert_eq!(notes(&call(&format!("run {SMALL}")).exits(0)), 0);
     assert_eq!(notes(&call(&format!("run {SMALL} --runs 3 --dry-run")).exits(0)), 0);
