@@ -17,7 +17,6 @@ pub(crate) use args::{BenchArgs, BenchCommand};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use tribunal_history::Verdict;
 use tribunal_reports::growth_svg;
 use tribunal_runner::unstable::parse_time;
 
@@ -102,14 +101,4 @@ fn check(cli: &Cli, args: &BenchCheckArgs) -> Result<Exit, Failure> {
         })?;
     }
     Ok(exit)
-}
-
-/// Correct verdict for the history of a row, if it is known.
-fn expected(row: &row::Row) -> Option<Verdict> {
-    match (row.stale, row.values) {
-        (false, _) => Some(Verdict::Valid),
-        (true, None) => Some(Verdict::Invalid),
-        // Another write may have stored the same value, so the read may be legal.
-        (true, Some(_)) => None,
-    }
 }

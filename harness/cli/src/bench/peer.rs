@@ -74,7 +74,7 @@ pub(super) fn compare(cli: &Cli, args: &BenchCheckArgs) -> Result<Exit, Failure>
 /// Exit for one history. Prints an error for a wrong verdict and for a disagreement.
 fn judge(subject: &Subject<'_>, compared: &Comparison) -> Exit {
     let file = comparison::label(&compared.file, compared.level);
-    if subject.expected().zip(compared.tribunal.verdict).is_some_and(|(a, b)| a != b) {
+    if compared.tribunal.verdict.is_some_and(|verdict| subject.rules_out(verdict)) {
         let message = format!("tribunal returned a wrong verdict on {file}");
         output::failure(&Failure::new(Exit::Bug, message, "please report the command"));
         return Exit::Bug;

@@ -41,6 +41,27 @@ pub(crate) struct Row {
     pub reference: bool,
 }
 
+impl Row {
+    /// Whether the history is known to have another verdict.
+    pub(super) fn rules_out(&self, verdict: Verdict) -> bool {
+        match (self.stale, self.values) {
+            (false, _) => verdict != Verdict::Valid,
+            (true, None) => verdict != Verdict::Invalid && self.has_stale_read(),
+            // Another operation may have written the stale value again.
+            (true, Some(_)) => false,
+        }
+    }
+
+    /// A short history may have no read that can become stale. This generates the history twice.
+    fn has_stale_read(&self) -> bool {
+        let outputs = |stale_read| {
+            let keys = Generator { stale_read, ..generator(self) }.generate(Seed(self.seed));
+            keys.into_iter().flatten().map(|operation| operation.output)
+        };
+        outputs(true).ne(outputs(false))
+    }
+}
+
 /// Cost of checking a row.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Cost {
@@ -73,8 +94,7 @@ impl Measured {
     /// correct verdict is not known.
     pub(crate) fn is_as_expected(&self) -> bool {
         let judged = self.cost.as_ref().map_or(Verdict::Unknown, |cost| cost.verdict);
-        let known = super::expected(&self.row);
-        judged == Verdict::Unknown || known.is_none_or(|known| known == judged)
+        judged == Verdict::Unknown || !self.row.rules_out(judged)
     }
 
     /// Verdict, or `no answer` if the time limit was reached.
@@ -203,4 +223,27 @@ fn peak_memory() -> Option<u64> {
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
     let kilobytes: u64 = line.trim().trim_end_matches(" kB").parse().ok()?;
     Some(kilobytes * 1024)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_planted_stale_read_rules_out_a_pass() {
+        let row = Row {
+            operations: 300,
+            clients: 1,
+            keys: 1,
+            functions: FunctionSet::Register,
+            values: None,
+            crashed: 0,
+            stale: true,
+            seed: 1,
+            threads: 1,
+            reference: false,
+        };
+        assert!(row.rules_out(Verdict::Valid));
+        assert!(!Row { operations: 1, ..row }.rules_out(Verdict::Valid));
+    }
 }

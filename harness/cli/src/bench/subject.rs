@@ -65,12 +65,12 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// Correct verdict, if it is known.
-    pub(super) fn expected(&self) -> Option<Verdict> {
+    /// Whether the history is known to have another verdict.
+    pub(super) fn rules_out(&self, verdict: Verdict) -> bool {
         match self {
-            Subject::File(..) => None,
-            Subject::Generated(row) => super::expected(row),
-            Subject::Transactions(source) => source.expected(),
+            Subject::File(..) => false,
+            Subject::Generated(row) => row.rules_out(verdict),
+            Subject::Transactions(source) => source.expected().is_some_and(|it| it != verdict),
         }
     }
 

@@ -139,3 +139,11 @@ fn flags_that_do_not_fit_transactions_are_refused() {
     transactions(&tribunal, &["--operations", "0"]).exits(64).prints("out of range");
     tribunal.call(&["bench", "check", "--run", "latest"]).exits(64).prints("--suite transactions");
 }
+
+#[test]
+fn a_history_without_a_stale_read_accuses_no_checker() {
+    let bench = ["bench", "check", "--operations=10", "--clients=1", "--keys=1", "--stale"];
+    for peer in [&[][..], &["--peer=true {}", "--repeat=1"]] {
+        Tribunal::new().call(&[&bench, peer].concat()).exits(0);
+    }
+}
