@@ -54,9 +54,10 @@ pub fn prepare_run(
     context: &Context,
     settings: &Settings,
 ) -> Result<(PreparedTest, Settings), Failure> {
-    batch_flags::refuse_flags(settings)?;
-    DataLimits::of(settings)?;
+    // A missing plan comes first, because a regression test would accept some flags of batches.
     let settings = with_absolute_paths(settings, &context.store)?;
+    batch_flags::refuse_flags(&settings)?;
+    DataLimits::of(&settings)?;
     let prepared = prepare(&settings, context)?;
     warn_of_unknown_anomalies(&prepared);
     Ok((prepared, settings))

@@ -188,3 +188,9 @@ fn serve_refuses_invalid_ports_addresses_and_stores() {
     tribunal.file("store", "not a folder");
     tribunal.call(&["serve", "--port", "0"]).exits(69).prints("choose the folder with --store");
 }
+
+#[test]
+fn a_missing_plan_is_reported_before_its_flags() {
+    let run = ["run", "--plan", "missing.json", "--jobs", "1"];
+    Tribunal::new().call(&run).exits(64).prints("missing.json");
+}
