@@ -53,6 +53,7 @@ pub use inference::Inference;
 pub use level::IsolationLevel;
 pub use levels::IsolationLevels;
 
+use tribunal_history::properties::ISOLATION;
 use tribunal_history::{Event, EventKind, Finding, Record, Values};
 
 use crate::start::{Begins, Start};
@@ -132,7 +133,7 @@ impl Isolation {
 
 impl Checker for Isolation {
     fn name(&self) -> &'static str {
-        "isolation"
+        ISOLATION
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {

@@ -10,13 +10,13 @@ mod successes;
 
 use std::sync::Arc;
 
+use tribunal_history::anomalies::NOT_LINEARIZABLE;
+use tribunal_history::properties::LINEARIZABLE;
 use tribunal_history::{
     Call, Cost, Finding, History, Record, Value, Verdict, Witness, WitnessRole,
 };
 
 use crate::checker::plain_finding;
-use crate::linearizability::linearizable::LINEARIZABLE;
-use crate::linearizability::notation::NOT_LINEARIZABLE;
 use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
 use crate::{Budget, Checker, Linearizable};
 use answers::{Answers, Trouble};

@@ -11,5 +11,6 @@ mod isolation;
 mod linearizability;
 mod metamorphic;
 mod models;
+mod properties;
 mod starts;
 mod weaker;

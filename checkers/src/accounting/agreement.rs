@@ -1,5 +1,7 @@
 //! The checkers `agreement` and `validity`: a key has one decision, and a client proposed it.
 
+use tribunal_history::anomalies::{LOST_WRITE, VALUE_FROM_NOWHERE};
+use tribunal_history::properties::{AGREEMENT, VALIDITY};
 use tribunal_history::{Call, Completion, Finding, Function, Record, ValueId};
 
 use super::index::Index;
@@ -47,7 +49,7 @@ impl Checker for Agreement {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["value from nowhere", "two values decided", "lost write"]
+        vec![VALUE_FROM_NOWHERE, "two values decided", LOST_WRITE]
     }
 }
 
@@ -61,12 +63,12 @@ impl Checker for Validity {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["value from nowhere"]
+        vec![VALUE_FROM_NOWHERE]
     }
 }
 
 impl Account for Agreement {
-    const NAME: &'static str = "agreement";
+    const NAME: &'static str = AGREEMENT;
     const OBJECT: &'static str = "the decision";
     const FAILED: Failed = Failed::Ignored;
 
@@ -80,7 +82,7 @@ impl Account for Agreement {
 }
 
 impl Account for Validity {
-    const NAME: &'static str = "validity";
+    const NAME: &'static str = VALIDITY;
     const OBJECT: &'static str = "the decision";
     const FAILED: Failed = Failed::Ignored;
 
@@ -220,7 +222,7 @@ fn describe(
             let value = show(value);
             let rule = format!("no client had proposed {value} when {name} ended");
             let fact = format!("returned the decision {value}, which was not proposed");
-            ("value from nowhere", fact, [rule, format!("{name} returned the decision {value}")])
+            (VALUE_FROM_NOWHERE, fact, [rule, format!("{name} returned the decision {value}")])
         }
         Violation::TwoValues { decisions, .. } => {
             let [one, other] = decisions.map(show);
@@ -233,7 +235,7 @@ fn describe(
             let rule =
                 format!("{earlier} returned the decision {decision} before {name} was invoked");
             let fact = format!("returned nil after the decision {decision}");
-            ("lost write", fact, [rule, format!("{name} returned no decision")])
+            (LOST_WRITE, fact, [rule, format!("{name} returned no decision")])
         }
     };
     let more = match count {

@@ -6,6 +6,8 @@ mod text;
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+use tribunal_history::properties::ALL_OR_NOTHING;
 use tribunal_history::{Finding, Function, Record, ValueId};
 
 use super::index::Index;
@@ -63,7 +65,7 @@ impl Checker for AllOrNothing {
             "non-repeatable read",
             "circular reads",
             "aborted read",
-            "value from nowhere",
+            VALUE_FROM_NOWHERE,
             "own write missed",
         ]
     }
@@ -76,7 +78,7 @@ impl Begins for AllOrNothing {
 }
 
 impl Account for AllOrNothing {
-    const NAME: &'static str = "all-or-nothing";
+    const NAME: &'static str = ALL_OR_NOTHING;
     const OBJECT: &'static str = "the store";
     const FAILED: Failed = Failed::Quoted(|call, values| {
         call.function == Function::Txn && Micro::of_registers(call.argument, values).is_some()

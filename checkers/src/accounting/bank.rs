@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_history::anomalies::WRONG_TOTAL;
+use tribunal_history::properties::BANK;
 use tribunal_history::{Call, Finding, Function, Record, Value, ValueId, Values};
 
 use super::key_calls::{KeyCalls, is_ok};
@@ -82,7 +84,7 @@ impl Checker for Bank {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["unexpected account", "nil balance", "wrong total", "negative balance"]
+        vec!["unexpected account", "nil balance", WRONG_TOTAL, "negative balance"]
     }
 }
 
@@ -110,7 +112,7 @@ struct Expected {
 }
 
 impl Account for Bank {
-    const NAME: &'static str = "bank";
+    const NAME: &'static str = BANK;
     const OBJECT: &'static str = "the bank";
     const FAILED: Failed = Failed::Ignored;
 

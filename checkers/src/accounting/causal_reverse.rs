@@ -1,5 +1,7 @@
 //! The checker `causal-reverse`: no read shows a write without those that ended before it began.
 
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+use tribunal_history::properties::CAUSAL_REVERSE;
 use tribunal_history::{Finding, Function, Record};
 
 use super::index::Index;
@@ -30,12 +32,12 @@ impl Checker for CausalReverse {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["causal reverse", "value from nowhere"]
+        vec!["causal reverse", VALUE_FROM_NOWHERE]
     }
 }
 
 impl Account for CausalReverse {
-    const NAME: &'static str = "causal-reverse";
+    const NAME: &'static str = CAUSAL_REVERSE;
     const OBJECT: &'static str = "the table";
     const FAILED: Failed = Failed::Ignored;
 
@@ -112,7 +114,7 @@ fn from_nowhere(key_calls: KeyCalls<'_>, read: usize, element: &str) -> KeyViola
         "but no write of it had begun, or all failed".to_owned(),
     ];
     let headline = format!("shows {element}, which nobody wrote");
-    proof.violation(("value from nowhere", format!("element {element}")), headline, argument)
+    proof.violation((VALUE_FROM_NOWHERE, format!("element {element}")), headline, argument)
 }
 
 fn reversed(key_calls: KeyCalls<'_>, read: usize, (missed, seen): (usize, usize)) -> KeyViolation {

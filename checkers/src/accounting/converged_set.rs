@@ -1,5 +1,6 @@
 //! The checker `converged-set`: in the end, every node shows every acknowledged element.
 
+use tribunal_history::properties::CONVERGED_SET;
 use tribunal_history::{Finding, Record};
 
 use super::final_reads::{Ending, FinalReads};
@@ -64,7 +65,7 @@ impl Checker for ConvergedSetWith {
 struct Ended<'a>(Ending<'a>);
 
 impl Account for Ended<'_> {
-    const NAME: &'static str = "converged-set";
+    const NAME: &'static str = CONVERGED_SET;
     const OBJECT: &'static str = "the set";
     const FAILED: Failed = FAILED_ADDS;
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::properties::COUNTER;
 use tribunal_history::{Call, Finding, Function, Record};
 
 use super::key_calls::{KeyCalls, is_ok};
@@ -61,7 +62,7 @@ struct Outside {
 }
 
 impl Account for CounterBounds {
-    const NAME: &'static str = "counter";
+    const NAME: &'static str = COUNTER;
     const OBJECT: &'static str = "the counter";
     const FAILED: Failed = Failed::Ignored;
 

@@ -1,5 +1,6 @@
 //! The checker `echo`: every answer repeats its request.
 
+use tribunal_history::properties::ECHO;
 use tribunal_history::{Finding, Function, Record};
 
 use super::key_calls::{KeyCalls, is_ok};
@@ -31,7 +32,7 @@ impl Checker for Echo {
 }
 
 impl Account for Echo {
-    const NAME: &'static str = "echo";
+    const NAME: &'static str = ECHO;
     const OBJECT: &'static str = "the answers";
     const FAILED: Failed = Failed::Ignored;
 

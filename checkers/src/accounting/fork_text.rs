@@ -1,6 +1,7 @@
 //! Texts of the violations that the checker `long-fork` reports.
 
 use tribunal_history::ValueId;
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
 
 use super::forks::{Backward, Fork};
 use super::index::Index;
@@ -95,7 +96,7 @@ impl ForkText<'_> {
         }
         argument.push(format!("nothing can have written {shown} before {a} ended"));
         KeyViolation {
-            anomaly: "value from nowhere",
+            anomaly: VALUE_FROM_NOWHERE,
             subject: format!("key {name}"),
             headline: format!("shows {shown} in key {name}, which no operation had written"),
             at: self.key_calls.calls[read].completed_at,

@@ -1,12 +1,14 @@
 //! The promise `nothing-invented` for a broker, whose polls and transactions only [`Log`] reads.
 
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+use tribunal_history::properties::NOTHING_INVENTED;
 use tribunal_history::{Finding, Record, Verdict};
 
 use super::Log;
 use crate::checker::plain_finding;
 use crate::{Budget, Checker};
 
-const ANOMALIES: [&str; 2] = ["aborted read", "value from nowhere"];
+const ANOMALIES: [&str; 2] = ["aborted read", VALUE_FROM_NOWHERE];
 
 /// Checks that every polled message was sent by an operation that did not fail.
 #[derive(Clone, Copy, Debug)]
@@ -14,7 +16,7 @@ pub struct InventedMessages;
 
 impl Checker for InventedMessages {
     fn name(&self) -> &'static str {
-        "nothing-invented"
+        NOTHING_INVENTED
     }
 
     fn anomalies(&self) -> Vec<&'static str> {

@@ -3,6 +3,8 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+use tribunal_history::properties::LONG_FORK;
 use tribunal_history::{Finding, Record, ValueId};
 
 use super::fork_text::ForkText;
@@ -64,7 +66,7 @@ impl Checker for LongFork {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["long fork", "backward read", "value from nowhere"]
+        vec!["long fork", "backward read", VALUE_FROM_NOWHERE]
     }
 }
 
@@ -75,7 +77,7 @@ impl Begins for LongFork {
 }
 
 impl Account for LongFork {
-    const NAME: &'static str = "long-fork";
+    const NAME: &'static str = LONG_FORK;
     const OBJECT: &'static str = "the store";
     const FAILED: Failed = Failed::Quoted(Transaction::is_write);
 

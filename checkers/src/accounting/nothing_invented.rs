@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use foldhash::fast::FixedState;
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+use tribunal_history::properties::NOTHING_INVENTED;
 use tribunal_history::{Call, Finding, Function, Record, ValueId, Values};
 
 use super::counter_bounds::delta;
@@ -52,7 +54,7 @@ impl Checker for NothingInvented {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["value from nowhere"]
+        vec![VALUE_FROM_NOWHERE]
     }
 }
 
@@ -175,7 +177,7 @@ fn shown<'a>(
 const MESSAGES: &str = "a list of messages";
 
 impl Account for NothingInvented {
-    const NAME: &'static str = "nothing-invented";
+    const NAME: &'static str = NOTHING_INVENTED;
     const OBJECT: &'static str = "the object";
     const FAILED: Failed = Failed::Ignored;
 
@@ -256,7 +258,7 @@ fn violation(key_calls: KeyCalls<'_>, reader: usize, value: ValueId, count: u64)
         format!("no operation that began before {name} ended can have written it"),
     ];
     KeyViolation {
-        anomaly: "value from nowhere",
+        anomaly: VALUE_FROM_NOWHERE,
         subject: format!("value {value}"),
         headline: format!(
             "returned {}: no operation wrote {value}",

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_history::anomalies::WRONG_FINAL_COUNT;
+use tribunal_history::properties::PN_COUNTER;
 use tribunal_history::{Finding, Function, Record};
 
 use super::counter_bounds::{delta, sum_read};
@@ -43,8 +45,6 @@ impl PnCounter {
     }
 }
 
-const ANOMALY: &str = "wrong final count";
-
 impl Checker for PnCounter {
     fn name(&self) -> &'static str {
         Ended::NAME
@@ -55,7 +55,7 @@ impl Checker for PnCounter {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec![ANOMALY]
+        vec![WRONG_FINAL_COUNT]
     }
 }
 
@@ -71,7 +71,7 @@ impl Checker for PnCounterWith {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec![ANOMALY]
+        vec![WRONG_FINAL_COUNT]
     }
 }
 
@@ -85,7 +85,7 @@ impl Begins for PnCounterWith {
 struct Ended<'a>(Ending<'a>);
 
 impl Account for Ended<'_> {
-    const NAME: &'static str = "pn-counter";
+    const NAME: &'static str = PN_COUNTER;
     const OBJECT: &'static str = "the counter";
     const FAILED: Failed = Failed::Ignored;
 
@@ -201,7 +201,7 @@ fn violation(
         format!("{name} saw {seen}"),
     ];
     Ok(KeyViolation {
-        anomaly: ANOMALY,
+        anomaly: WRONG_FINAL_COUNT,
         subject: String::new(),
         headline: format!(
             "gave {} that no sum of adds explains: {seen} instead of {}",

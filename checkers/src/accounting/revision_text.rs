@@ -1,5 +1,7 @@
 //! Texts of the violations that the checker `versioned-store` reports.
 
+use tribunal_history::anomalies::{STALE_READ, VALUE_FROM_NOWHERE};
+
 use super::key_calls::KeyCalls;
 use super::key_result::KeyViolation;
 use super::proof::Proof;
@@ -69,11 +71,11 @@ impl ConflictText<'_> {
                 ("impossible answer", format!("gave an impossible answer for {key}"))
             }
             OrderConflict::Unmade { .. } => (
-                "value from nowhere",
+                VALUE_FROM_NOWHERE,
                 format!("showed a revision of {key} that no write can have made"),
             ),
             OrderConflict::Back { .. } => {
-                ("stale read", format!("returned to an older state of {key}"))
+                (STALE_READ, format!("returned to an older state of {key}"))
             }
         }
     }

@@ -1,5 +1,7 @@
 //! The checker `set`: the last read contains every acknowledged element.
 
+use tribunal_history::anomalies::{LOST_ELEMENT, UNEXPECTED_ELEMENT};
+use tribunal_history::properties::SET;
 use tribunal_history::{Call, Finding, Function, Record, Values, Verdict};
 
 use super::final_reads::{Ending, FinalReads};
@@ -34,7 +36,7 @@ use crate::{Budget, Checker};
 pub struct Set;
 
 /// Anomalies of a final read.
-pub(super) const ANOMALIES: [&str; 2] = ["lost element", "unexpected element"];
+pub(super) const ANOMALIES: [&str; 2] = [LOST_ELEMENT, UNEXPECTED_ELEMENT];
 
 /// Failed adds explain unexpected elements.
 pub(super) const FAILED_ADDS: Failed = Failed::Quoted(adds_an_element);
@@ -100,7 +102,7 @@ struct LastRead<'a> {
 }
 
 impl Account for LastRead<'_> {
-    const NAME: &'static str = "set";
+    const NAME: &'static str = SET;
     const OBJECT: &'static str = "the set";
     const FAILED: Failed = FAILED_ADDS;
 
@@ -338,7 +340,7 @@ impl<'a> ElementTable<'a> {
             format!("{b} is {}, and lacks {element}", self.which),
         ];
         KeyViolation {
-            anomaly: "lost element",
+            anomaly: LOST_ELEMENT,
             subject: format!("element {element}"),
             headline: format!(
                 "lost {}: {} lacks {element}, which was acknowledged before",
@@ -364,7 +366,7 @@ impl<'a> ElementTable<'a> {
         }
         argument.push(format!("no operation can have added {element} before {b} ended"));
         KeyViolation {
-            anomaly: "unexpected element",
+            anomaly: UNEXPECTED_ELEMENT,
             subject: format!("element {element}"),
             headline: format!(
                 "shows {}: {} holds {element}, which no operation had added",

@@ -1,5 +1,7 @@
 //! The checker `set-full`: follows every element of a set through all reads.
 
+use tribunal_history::anomalies::{LOST_ELEMENT, STALE_READ, UNEXPECTED_ELEMENT};
+use tribunal_history::properties::SET_FULL;
 use tribunal_history::{Call, Finding, Function, Record, Verdict};
 
 use super::element::{Element, NONE};
@@ -67,7 +69,7 @@ impl Checker for SetFull {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["lost element", "unexpected element", "duplicate element", "stale read"]
+        vec![LOST_ELEMENT, UNEXPECTED_ELEMENT, "duplicate element", STALE_READ]
     }
 }
 
@@ -78,7 +80,7 @@ impl Begins for SetFull {
 }
 
 impl Account for SetFull {
-    const NAME: &'static str = "set-full";
+    const NAME: &'static str = SET_FULL;
     const OBJECT: &'static str = "the set";
     const FAILED: Failed = FAILED_ADDS;
 
@@ -392,7 +394,7 @@ impl Lifetimes<'_> {
         let headline =
             format!("lost {count}: {name} was known, and missing in the read of {time} and later");
         let proof = (proof, format!("it lacks {name}"), argument);
-        self.violation((number, absent), "lost element", headline, proof)
+        self.violation((number, absent), LOST_ELEMENT, headline, proof)
     }
 
     /// Violation if each read that can have been the last lacks a known element. No read may
@@ -426,7 +428,7 @@ impl Lifetimes<'_> {
         ];
         let headline = format!("lost an element: each of the last reads lacks one, such as {name}");
         let proof = (proof, format!("it lacks {name}"), argument);
-        Some(self.violation((number, last), "lost element", headline, proof))
+        Some(self.violation((number, last), LOST_ELEMENT, headline, proof))
     }
 
     fn unexpected_violation(&self, number: usize) -> KeyViolation {
@@ -448,7 +450,7 @@ impl Lifetimes<'_> {
         let count = plural(self.count(Element::is_unexpected), "unexpected element");
         let headline = format!("shows {count}: {name} was read, and no operation had added it");
         let proof = (proof, format!("no operation had added {name}"), argument);
-        self.violation((number, reader), "unexpected element", headline, proof)
+        self.violation((number, reader), UNEXPECTED_ELEMENT, headline, proof)
     }
 
     fn duplicated_violation(&self, number: usize) -> KeyViolation {
@@ -482,6 +484,6 @@ impl Lifetimes<'_> {
         let count = plural(self.count(|one| self.is_stale(one)), "element");
         let headline = format!("hid {count}: {name} was known, and a later read lacks it");
         let proof = (proof, format!("it lacks {name}"), argument);
-        self.violation((number, absent), "stale read", headline, proof)
+        self.violation((number, absent), STALE_READ, headline, proof)
     }
 }

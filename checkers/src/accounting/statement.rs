@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_history::anomalies::WRONG_TOTAL;
 use tribunal_history::{Call, ValueId};
 
 use super::key_calls::KeyCalls;
@@ -42,7 +43,7 @@ impl Error {
 
     /// Anomaly class in findings.
     pub(crate) const fn anomaly(&self) -> &'static str {
-        ["unexpected account", "nil balance", "wrong total", "negative balance"][self.class()]
+        ["unexpected account", "nil balance", WRONG_TOTAL, "negative balance"][self.class()]
     }
 
     /// Severity of the error. Only errors of one class can be compared.

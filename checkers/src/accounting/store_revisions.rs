@@ -1,5 +1,7 @@
 //! The checker `versioned-store`: one revision counts the writes of a whole store.
 
+use tribunal_history::anomalies::{STALE_READ, VALUE_FROM_NOWHERE};
+use tribunal_history::properties::VERSIONED_STORE;
 use tribunal_history::{Call, Finding, Function, Record, ValueId};
 
 use super::key_calls::{KeyCalls, is_fail, is_ok};
@@ -57,10 +59,10 @@ impl Checker for StoreRevisions {
         vec![
             "one revision twice",
             "two values",
-            "value from nowhere",
+            VALUE_FROM_NOWHERE,
             "lost update",
             "impossible answer",
-            "stale read",
+            STALE_READ,
         ]
     }
 }
@@ -106,7 +108,7 @@ impl Observation {
 }
 
 impl Account for StoreRevisions {
-    const NAME: &'static str = "versioned-store";
+    const NAME: &'static str = VERSIONED_STORE;
     const OBJECT: &'static str = "the store";
     const PER_KEY: bool = false;
 

@@ -3,6 +3,8 @@
 mod flow;
 mod violations;
 
+use tribunal_history::anomalies::{LOST_ELEMENT, UNEXPECTED_ELEMENT};
+use tribunal_history::properties::TOTAL_QUEUE;
 use tribunal_history::{Finding, Function, Record, Verdict};
 
 use self::flow::{Element, Flow, NONE};
@@ -67,7 +69,7 @@ impl Checker for TotalQueue {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["lost element", "unexpected element", "duplicate element"]
+        vec![LOST_ELEMENT, UNEXPECTED_ELEMENT, "duplicate element"]
     }
 }
 
@@ -78,7 +80,7 @@ impl Begins for TotalQueue {
 }
 
 impl Account for TotalQueue {
-    const NAME: &'static str = "total-queue";
+    const NAME: &'static str = TOTAL_QUEUE;
     const OBJECT: &'static str = "the queue";
     const FAILED: Failed =
         Failed::Quoted(|call, _| call.function == Function::Enqueue && !call.argument.is_nil());

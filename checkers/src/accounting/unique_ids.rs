@@ -1,5 +1,7 @@
 //! The checker `unique-ids`: no id is generated twice.
 
+use tribunal_history::anomalies::DUPLICATE_ID;
+use tribunal_history::properties::UNIQUE_IDS;
 use tribunal_history::{Finding, Function, Record};
 
 use super::index::Index;
@@ -32,7 +34,7 @@ impl Checker for UniqueIds {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["duplicate id"]
+        vec![DUPLICATE_ID]
     }
 }
 
@@ -43,7 +45,7 @@ impl Begins for UniqueIds {
 }
 
 impl Account for UniqueIds {
-    const NAME: &'static str = "unique-ids";
+    const NAME: &'static str = UNIQUE_IDS;
     const OBJECT: &'static str = "the generator";
     const FAILED: Failed = Failed::Ignored;
 
@@ -120,7 +122,7 @@ fn violation(
         format!("{} and {} were both given {id}", proof.name(one), proof.name(again)),
     ];
     KeyViolation {
-        anomaly: "duplicate id",
+        anomaly: DUPLICATE_ID,
         subject: format!("id {id}"),
         headline: format!("gave {} more than once, first {id}", plural(repeated, "id")),
         at: key_calls.calls[again].completed_at,

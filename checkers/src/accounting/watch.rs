@@ -7,6 +7,8 @@ mod changes;
 mod operations;
 mod states;
 
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+use tribunal_history::properties::WATCH;
 use tribunal_history::{Finding, Record};
 
 use super::key_calls::KeyCalls;
@@ -81,7 +83,7 @@ impl Checker for Watch {
             "duplicate event",
             "events out of order",
             "stray event",
-            "value from nowhere",
+            VALUE_FROM_NOWHERE,
             "conflicting revisions",
             "stale revision",
             "wrong range",
@@ -90,7 +92,7 @@ impl Checker for Watch {
 }
 
 impl Account for Watch {
-    const NAME: &'static str = "watch";
+    const NAME: &'static str = WATCH;
     const OBJECT: &'static str = "the store";
     const PER_KEY: bool = false;
     const FAILED: Failed = Failed::Ignored;

@@ -1,6 +1,9 @@
 //! Anomalies that a few steps show without a cycle of transactions.
 
 use tribunal_history::ValueId;
+use tribunal_history::anomalies::{
+    DUPLICATE_ELEMENTS, FUTURE_READ, G1A, G1B, GARBAGE_READ, INTERNAL,
+};
 
 use super::inference::Fact;
 use super::level::Base;
@@ -41,15 +44,15 @@ pub(super) enum Anomaly {
 
 /// Names of the anomalies, the most severe first.
 pub(super) const NAMES: [&str; 11] = [
-    "garbage-read",
-    "duplicate-elements",
+    GARBAGE_READ,
+    DUPLICATE_ELEMENTS,
     "cyclic-versions",
-    "G1a",
+    G1A,
     "dirty-update",
-    "G1b",
+    G1B,
     "incompatible-order",
-    "future-read",
-    "internal",
+    FUTURE_READ,
+    INTERNAL,
     "lost-update",
     "PMP",
 ];

@@ -7,10 +7,11 @@ use std::collections::HashMap;
 use std::sync::OnceLock;
 
 use foldhash::fast::FixedState;
+use tribunal_history::anomalies::NOT_LINEARIZABLE;
+use tribunal_history::properties::LINEARIZABLE;
 use tribunal_history::{Call, Completion, Finding, Record, TimeBase, ValueId, Values, Verdict};
 
 use crate::linearizability::decide::{Decided, Doubt, Found, Proof};
-use crate::linearizability::notation::NOT_LINEARIZABLE;
 use crate::linearizability::online::keys::Keys;
 use crate::models::cell::Cell;
 use crate::start::{Begins, Start};
@@ -18,8 +19,6 @@ use crate::weaker::ladder::{Subject, judge_all_models};
 use crate::{Budget, Checker, Confirmation, Engine, Monitor, Notation};
 use key_model::{Core, KeyModel};
 use verdicts::{KeyJudgement, KeyVerdict, Verdicts};
-
-pub(crate) const LINEARIZABLE: &str = "linearizable";
 
 /// Maximum number of keys that are judged at a time. Each gets an equal share of the budget's
 /// bytes.

@@ -1,6 +1,7 @@
 //! Interface between models and recorded histories: decodes calls, and describes operations and
 //! states.
 
+use tribunal_history::anomalies::NOT_LINEARIZABLE;
 use tribunal_history::{Call, Cause, UnsupportedOperation, Values};
 
 use crate::{Budget, Interval, Model, Speaker, Stream, WhyNot};
@@ -108,9 +109,6 @@ pub trait Kind<N: Notation> {
     /// how far an order gets, and why it cannot continue.
     fn argument(&self, speaker: &Speaker<'_, N>) -> Option<Vec<String>>;
 }
-
-/// Class of a contradiction that no other class describes.
-pub(crate) const NOT_LINEARIZABLE: &str = "not linearizable";
 
 /// Kind of a contradiction without a class of its own.
 struct Plain;

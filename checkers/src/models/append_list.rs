@@ -5,6 +5,7 @@ mod text;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use tribunal_history::anomalies::{DUPLICATE_APPEND, LOST_WRITE, STALE_READ, VALUE_FROM_NOWHERE};
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::chain::Chain;
@@ -247,7 +248,7 @@ impl Notation for AppendList {
     }
 
     fn classes(&self) -> &'static [&'static str] {
-        &["value from nowhere", "duplicate append", "stale read", "lost write", "fork", "reordered"]
+        &[VALUE_FROM_NOWHERE, DUPLICATE_APPEND, STALE_READ, LOST_WRITE, "fork", "reordered"]
     }
 
     fn classify(

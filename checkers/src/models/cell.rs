@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use tribunal_history::anomalies::{DUPLICATE_APPEND, LOST_WRITE, STALE_READ, VALUE_FROM_NOWHERE};
 use tribunal_history::{Call, Completion, Function, ValueId, Values};
 
 pub(crate) mod anomaly;
@@ -360,7 +361,7 @@ impl Notation for Cell {
     }
 
     fn classes(&self) -> &'static [&'static str] {
-        &["value from nowhere", "lost update", "duplicate append", "lost write", "stale read"]
+        &[VALUE_FROM_NOWHERE, "lost update", DUPLICATE_APPEND, LOST_WRITE, STALE_READ]
     }
 
     fn classify(&self, conflict: &[Interval<Cell>], all: &[Interval<Cell>]) -> Box<dyn Kind<Cell>> {

@@ -6,6 +6,7 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
+use tribunal_history::anomalies::{OUT_OF_ORDER, TAKEN_TWICE, VALUE_FROM_NOWHERE};
 use tribunal_history::{Call, Function, ValueId, Values};
 
 pub(crate) mod anomaly;
@@ -385,7 +386,7 @@ impl<D: Discipline> Notation for Container<D> {
     }
 
     fn classes(&self) -> &'static [&'static str] {
-        &["value from nowhere", "taken twice", "empty while not", "out of order"]
+        &[VALUE_FROM_NOWHERE, TAKEN_TWICE, "empty while not", OUT_OF_ORDER]
     }
 
     fn classify(&self, conflict: &[Interval<Self>], all: &[Interval<Self>]) -> Box<dyn Kind<Self>> {

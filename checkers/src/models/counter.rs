@@ -3,6 +3,7 @@
 mod bounds;
 mod text;
 
+use tribunal_history::anomalies::{COUNT_TOO_HIGH, COUNT_TOO_LOW};
 use tribunal_history::{Call, Function, Values};
 
 use super::text::{answer, bad_argument, bad_result, no_function, number, show, title};
@@ -172,7 +173,7 @@ impl Notation for Counter {
     }
 
     fn classes(&self) -> &'static [&'static str] {
-        &["count too low", "count too high"]
+        &[COUNT_TOO_LOW, COUNT_TOO_HIGH]
     }
 
     fn classify(

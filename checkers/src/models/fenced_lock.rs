@@ -1,5 +1,6 @@
 //! Model of a fenced lock: every acquire returns a token greater than all earlier ones.
 
+use tribunal_history::anomalies::{TOKEN_GIVEN_TWICE, TOKEN_WENT_BACK};
 use tribunal_history::{Call, Values};
 
 use super::holds::{self, Lock, LockInput};
@@ -160,8 +161,8 @@ impl Notation for FencedLock {
 
     fn classes(&self) -> &'static [&'static str] {
         &[
-            "token went back",
-            "token given twice",
+            TOKEN_WENT_BACK,
+            TOKEN_GIVEN_TWICE,
             "refused for nothing",
             "release without hold",
             "held too often",

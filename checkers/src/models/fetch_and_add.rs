@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::anomalies::{STALE_READ, VALUE_FROM_NOWHERE};
 use tribunal_history::{Call, Function, Values};
 
 use super::text::{Class, answer, bad_argument, bad_result, no_function, number, show, title};
@@ -222,7 +223,7 @@ impl Notation for FetchAndAdd {
     }
 
     fn classes(&self) -> &'static [&'static str] {
-        &["lost update", "value from nowhere", "stale read"]
+        &["lost update", VALUE_FROM_NOWHERE, STALE_READ]
     }
 
     fn classify(
@@ -259,10 +260,7 @@ fn class(conflict: &[Interval<FetchAndAdd>], all: &[Interval<FetchAndAdd>]) -> C
         .filter_map(range)
         .any(|(met, _)| adders().filter_map(range).any(|(was, left)| was < met && met < left));
     if negative || between || is_unreached(conflict, all) {
-        return Class {
-            class: "value from nowhere",
-            headline: "had a value that no operation left",
-        };
+        return Class { class: VALUE_FROM_NOWHERE, headline: "had a value that no operation left" };
     }
     let back = conflict.iter().any(|one| {
         conflict.iter().any(|other| {
@@ -271,9 +269,5 @@ fn class(conflict: &[Interval<FetchAndAdd>], all: &[Interval<FetchAndAdd>]) -> C
             one.precedes(other) && left.zip(met).is_some_and(|(left, met)| met < left)
         })
     });
-    if back {
-        Class { class: "stale read", headline: "showed an older state" }
-    } else {
-        Class::PLAIN
-    }
+    if back { Class { class: STALE_READ, headline: "showed an older state" } } else { Class::PLAIN }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 
+use tribunal_history::anomalies::DUPLICATE_ID;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::Data;
@@ -159,7 +160,7 @@ impl Notation for IdGenerator<ValueId> {
     }
 
     fn classes(&self) -> &'static [&'static str] {
-        &["duplicate id"]
+        &[DUPLICATE_ID]
     }
 
     fn classify(
@@ -169,7 +170,7 @@ impl Notation for IdGenerator<ValueId> {
     ) -> Box<dyn Kind<Self>> {
         Box::new(match conflict {
             [one, other] if one.output.is_some() && one.output == other.output => {
-                Class { class: "duplicate id", headline: "gave one id twice" }
+                Class { class: DUPLICATE_ID, headline: "gave one id twice" }
             }
             _ => Class::PLAIN,
         })

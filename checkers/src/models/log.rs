@@ -5,6 +5,7 @@ mod text;
 
 use std::sync::Arc;
 
+use tribunal_history::anomalies::{STALE_READ, VALUE_FROM_NOWHERE};
 use tribunal_history::{Call, Completion, Function, ValueId, Values};
 
 use super::chain::Chain;
@@ -310,8 +311,8 @@ impl Notation for Log {
             "wrong offsets",
             "lost update",
             "two values",
-            "value from nowhere",
-            "stale read",
+            VALUE_FROM_NOWHERE,
+            STALE_READ,
             "reordered",
             "missing offset",
         ]

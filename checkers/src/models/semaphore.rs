@@ -1,5 +1,6 @@
 //! Model of a semaphore: acquire and release permits.
 
+use tribunal_history::anomalies::NOT_LINEARIZABLE;
 use tribunal_history::{Call, Function, Values};
 
 use super::text::{answer, bad_argument, last_end, no_function, number, show, title, truth};
@@ -228,7 +229,7 @@ struct PermitAnomaly {
 impl Kind<Semaphore> for PermitAnomaly {
     fn class(&self) -> &'static str {
         match (self.sums.contradict(self.total), self.sums.given > self.sums.taken_most) {
-            (false, _) => "not linearizable",
+            (false, _) => NOT_LINEARIZABLE,
             (true, true) => "release without hold",
             (true, false) => "too many permits",
         }

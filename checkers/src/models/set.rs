@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::marker::PhantomData;
 
+use tribunal_history::anomalies::{ELEMENT_FROM_NOWHERE, LOST_ELEMENT, REMOVED_ELEMENT};
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::Data;
@@ -346,7 +347,7 @@ impl Notation for Set<ValueId> {
     }
 
     fn classes(&self) -> &'static [&'static str] {
-        &["element from nowhere", "lost element", "removed element"]
+        &[ELEMENT_FROM_NOWHERE, LOST_ELEMENT, REMOVED_ELEMENT]
     }
 
     fn classify(&self, conflict: &[Interval<Self>], all: &[Interval<Self>]) -> Box<dyn Kind<Self>> {

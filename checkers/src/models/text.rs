@@ -1,5 +1,6 @@
 //! Functions with which models read calls and print them, and anomaly classes without an argument.
 
+use tribunal_history::anomalies::NOT_LINEARIZABLE;
 use tribunal_history::{Call, Completion, ValueId, Values};
 
 use crate::{Interval, Kind, Malformed, Notation, Speaker};
@@ -93,7 +94,7 @@ pub(crate) struct Class {
 impl Class {
     /// No order is legal, and no other class applies.
     pub(crate) const PLAIN: Class =
-        Class { class: "not linearizable", headline: "has no legal order" };
+        Class { class: NOT_LINEARIZABLE, headline: "has no legal order" };
 }
 
 impl<N: Notation> Kind<N> for Class {

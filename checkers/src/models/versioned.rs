@@ -3,6 +3,7 @@
 mod reduction;
 mod text;
 
+use tribunal_history::anomalies::{STALE_READ, VALUE_FROM_NOWHERE};
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::text::{answer, bad_argument, bad_result, no_function, number, show, title};
@@ -307,7 +308,7 @@ impl Notation for Versioned {
     }
 
     fn classes(&self) -> &'static [&'static str] {
-        &["lost update", "two values", "stale read", "value from nowhere", "missing revision"]
+        &["lost update", "two values", STALE_READ, VALUE_FROM_NOWHERE, "missing revision"]
     }
 
     fn classify(

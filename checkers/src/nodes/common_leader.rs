@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::anomalies::DIFFERENT_LEADERS_IN_THE_END;
+use tribunal_history::properties::COMMON_LEADER;
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, ValueId, Verdict};
 
 use crate::checker::plain_finding;
@@ -18,11 +20,11 @@ pub struct CommonLeader;
 
 impl Checker for CommonLeader {
     fn name(&self) -> &'static str {
-        "common-leader"
+        COMMON_LEADER
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["different leaders in the end"]
+        vec![DIFFERENT_LEADERS_IN_THE_END]
     }
 
     fn check(&self, record: &Record, _budget: &Budget<'_>) -> Vec<Finding> {
@@ -69,7 +71,7 @@ impl Checker for CommonLeader {
             format!("last answer of {node}, at {at}: {}", show(*answer))
         };
         vec![Finding {
-            anomaly: "different leaders in the end".to_owned(),
+            anomaly: DIFFERENT_LEADERS_IN_THE_END.to_owned(),
             subject: format!("{first} and {other}"),
             details: last.iter().map(line).collect(),
             at: Some(*at),

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_history::properties::ENDS_WITHIN;
 use tribunal_history::{
     Call, Completion, Cost, ErrorClass, Finding, History, Nanos, NodeId, Record, ValueId, Verdict,
 };
@@ -116,7 +117,7 @@ impl EndsWithin {
 
 impl Checker for EndsWithin {
     fn name(&self) -> &'static str {
-        "ends-within"
+        ENDS_WITHIN
     }
 
     fn anomalies(&self) -> Vec<&'static str> {

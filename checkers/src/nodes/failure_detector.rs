@@ -3,6 +3,8 @@
 
 mod monitoring;
 
+use tribunal_history::anomalies::WRONG_SUSPICIONS;
+use tribunal_history::properties::FAILURE_DETECTOR;
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, Verdict};
 
 use crate::checker::plain_finding;
@@ -97,11 +99,11 @@ struct Mistake {
 
 impl Checker for FailureDetector {
     fn name(&self) -> &'static str {
-        "failure-detector"
+        FAILURE_DETECTOR
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["missed crash", "wrong suspicions"]
+        vec!["missed crash", WRONG_SUSPICIONS]
     }
 
     fn check(&self, record: &Record, _budget: &Budget<'_>) -> Vec<Finding> {
@@ -131,7 +133,7 @@ impl Checker for FailureDetector {
         }
         if let Some((summary, first)) = self.broken_promise(&calm) {
             return vec![Finding {
-                anomaly: "wrong suspicions".to_owned(),
+                anomaly: WRONG_SUSPICIONS.to_owned(),
                 subject: first.server.to_string(),
                 at: Some(first.at),
                 ..self.finding(Verdict::Invalid, summary, details)

@@ -1,5 +1,7 @@
 //! The checker `no-crash`: reports unexpected exits of nodes and fatal lines in their logs.
 
+use tribunal_history::anomalies::{FATAL_LOG_LINE, UNASKED_EXIT};
+use tribunal_history::properties::NO_CRASH;
 use tribunal_history::{Cost, Finding, NodeEvent, NodeState, Record, Verdict};
 
 use crate::{Budget, Checker};
@@ -10,9 +12,6 @@ const LISTED_MAX: usize = 20;
 /// Maximum length of a log line in a finding, in characters.
 const TEXT_MAX: usize = 120;
 
-const EXIT: &str = "unasked exit";
-const FATAL_LINE: &str = "fatal log line";
-
 /// Checker for unexpected exits of nodes and fatal lines in their logs.
 ///
 /// A node that the nemesis kills is expected to exit. A node that panics, exits or aborts by itself
@@ -22,11 +21,11 @@ pub struct NoCrash;
 
 impl Checker for NoCrash {
     fn name(&self) -> &'static str {
-        "no-crash"
+        NO_CRASH
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec![EXIT, FATAL_LINE]
+        vec![UNASKED_EXIT, FATAL_LOG_LINE]
     }
 
     fn check(&self, record: &Record, _budget: &Budget<'_>) -> Vec<Finding> {
@@ -38,7 +37,7 @@ impl Checker for NoCrash {
             else {
                 continue;
             };
-            first.get_or_insert((*node, Some(*time), EXIT));
+            first.get_or_insert((*node, Some(*time), UNASKED_EXIT));
             let seconds = time.as_millis() / 1_000;
             let millis = time.as_millis() % 1_000;
             let detail = match detail.as_str() {
@@ -48,7 +47,7 @@ impl Checker for NoCrash {
             lines.push(format!("{node} exited at {seconds}.{millis:03} s unexpectedly{detail}"));
         }
         for found in &record.log_matches {
-            first.get_or_insert((found.node, None, FATAL_LINE));
+            first.get_or_insert((found.node, None, FATAL_LOG_LINE));
             let text = shorten(&found.text);
             lines.push(format!("{} logged in {}:{}: {text}", found.node, found.file, found.line));
         }

@@ -1,5 +1,6 @@
 //! The checker `one-at-a-time`: reports nodes that led at the same time.
 
+use tribunal_history::properties::ONE_AT_A_TIME;
 use tribunal_history::{Cost, Finding, Leadership, Nanos, Record, Verdict, leaderships};
 
 use crate::{Budget, Checker};
@@ -41,7 +42,7 @@ struct Overlap {
 
 impl Checker for OneAtATime {
     fn name(&self) -> &'static str {
-        "one-at-a-time"
+        ONE_AT_A_TIME
     }
 
     fn anomalies(&self) -> Vec<&'static str> {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::properties::ONE_LEADER;
 use tribunal_history::{Cost, Finding, Leadership, Record, Verdict, leaderships};
 
 use crate::{Budget, Checker};
@@ -18,7 +19,7 @@ pub struct OneLeader;
 
 impl Checker for OneLeader {
     fn name(&self) -> &'static str {
-        "one-leader"
+        ONE_LEADER
     }
 
     fn anomalies(&self) -> Vec<&'static str> {

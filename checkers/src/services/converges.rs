@@ -6,6 +6,10 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_history::anomalies::{
+    COPIES_DIFFER_IN_THE_END, LOST_ELEMENT, LOST_WRITE, VALUE_FROM_NOWHERE, WRONG_FINAL_COUNT,
+};
+use tribunal_history::properties::CONVERGES;
 use tribunal_history::{Call, Finding, Function, Nanos, NodeId, Object, Record, ValueId, Verdict};
 
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
@@ -70,12 +74,12 @@ impl Checker for Converges {
 
     fn anomalies(&self) -> Vec<&'static str> {
         let own: &[&str] = match self.0 {
-            Object::PnCounter => &["wrong final count"],
-            Object::OrSet => &["value from nowhere", "lost element", "lost removal"],
-            Object::LwwRegister => &["value from nowhere", "lost write"],
+            Object::PnCounter => &[WRONG_FINAL_COUNT],
+            Object::OrSet => &[VALUE_FROM_NOWHERE, LOST_ELEMENT, "lost removal"],
+            Object::LwwRegister => &[VALUE_FROM_NOWHERE, LOST_WRITE],
             _ => &[],
         };
-        [&["copies differ in the end"], own].concat()
+        [&[COPIES_DIFFER_IN_THE_END], own].concat()
     }
 }
 
@@ -142,7 +146,7 @@ impl Finals {
                 difference.unwrap_or_default()
             ),
         ];
-        proof.violation(("copies differ in the end", "the copies".to_owned()), headline, argument)
+        proof.violation((COPIES_DIFFER_IN_THE_END, "the copies".to_owned()), headline, argument)
     }
 }
 
@@ -157,7 +161,7 @@ fn only_in(key_calls: KeyCalls<'_>, has: usize, lacks: usize) -> Option<(ValueId
 }
 
 impl Account for Finals {
-    const NAME: &'static str = "converges";
+    const NAME: &'static str = CONVERGES;
     const OBJECT: &'static str = "the object";
     const PER_KEY: bool = false;
     const FAILED: Failed = Failed::Ignored;
@@ -248,7 +252,7 @@ fn lost_write(key_calls: KeyCalls<'_>, read: usize) -> Option<KeyViolation> {
     let Some(last) = last.filter(|_| winner.is_some() || value.is_nil()) else {
         let headline = format!("ends with {shown}, which nobody wrote");
         return Some(proof.violation(
-            ("value from nowhere", "the register".to_owned()),
+            (VALUE_FROM_NOWHERE, "the register".to_owned()),
             headline,
             vec![ends],
         ));
@@ -261,5 +265,5 @@ fn lost_write(key_calls: KeyCalls<'_>, read: usize) -> Option<KeyViolation> {
         format!("{} began after the register had {shown}, and was acknowledged", proof.name(last)),
         ends,
     ];
-    Some(proof.violation(("lost write", "the register".to_owned()), headline, argument))
+    Some(proof.violation((LOST_WRITE, "the register".to_owned()), headline, argument))
 }

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::anomalies::{COUNT_TOO_HIGH, COUNT_TOO_LOW, JOB_NEVER_ENDS};
+use tribunal_history::properties::{DEAD_WORKERS, WORD_COUNT};
 use tribunal_history::{Call, ErrorClass, Finding, Function, Nanos, NodeId, Record, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
@@ -16,8 +18,6 @@ use crate::accounting::unknown_reason::UnknownReason;
 use crate::nodes::outages::{Outages, timer_restarts};
 use crate::{Budget, Checker};
 
-/// Anomaly of a job that misses its deadline.
-pub const JOB_NEVER_ENDS: &str = "job never ends";
 /// Time after its submission and the last fault within which a job must end.
 const FINISH_TIME: Nanos = Nanos::from_secs(20);
 
@@ -102,7 +102,7 @@ impl Checker for WordCount {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["lost task", JOB_NEVER_ENDS, "count too high", "count too low"]
+        vec!["lost task", JOB_NEVER_ENDS, COUNT_TOO_HIGH, COUNT_TOO_LOW]
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
@@ -112,7 +112,7 @@ impl Checker for WordCount {
 }
 
 impl Account for Counted {
-    const NAME: &'static str = "word-count";
+    const NAME: &'static str = WORD_COUNT;
     const OBJECT: &'static str = "the job";
 
     fn claim(&self) -> &'static str {
@@ -221,7 +221,7 @@ fn wrong_count(
     }
     let found = |word| progress.counts.get(&word).copied().unwrap_or(0);
     let (word, count) = right.into_iter().find(|(word, count)| found(*word) != *count)?;
-    let anomaly = if found(word) > count { "count too high" } else { "count too low" };
+    let anomaly = if found(word) > count { COUNT_TOO_HIGH } else { COUNT_TOO_LOW };
     Some((
         anomaly,
         format!("counts {} for {word:?}, but its committed tasks have {count}", found(word)),
@@ -248,7 +248,7 @@ impl Checker for DeadWorkers {
 }
 
 impl Account for Held<'_> {
-    const NAME: &'static str = "dead-workers";
+    const NAME: &'static str = DEAD_WORKERS;
     const OBJECT: &'static str = "the job";
 
     fn claim(&self) -> &'static str {

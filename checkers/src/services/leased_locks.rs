@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::anomalies::TOKEN_WENT_BACK;
+use tribunal_history::properties::{EXCLUSIVE, FENCED};
 use tribunal_history::{Call, Finding, Function, Nanos, ProcessId, Record, ValueId};
 
 use crate::accounting::key_calls::KeyCalls;
@@ -139,7 +141,7 @@ impl Checker for Exclusive {
 }
 
 impl Account for Exclusive {
-    const NAME: &'static str = "exclusive";
+    const NAME: &'static str = EXCLUSIVE;
     const OBJECT: &'static str = "the lock service";
     const PER_KEY: bool = false;
 
@@ -206,7 +208,7 @@ impl Checker for Fenced {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["token went back", "lost update"]
+        vec![TOKEN_WENT_BACK, "lost update"]
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
@@ -215,7 +217,7 @@ impl Checker for Fenced {
 }
 
 impl Account for Fenced {
-    const NAME: &'static str = "fenced";
+    const NAME: &'static str = FENCED;
     const OBJECT: &'static str = "the lock service";
     const PER_KEY: bool = false;
 
@@ -279,7 +281,7 @@ fn token_went_back(key_calls: KeyCalls<'_>, holds: &Holds) -> Option<KeyViolatio
                 format!("{other} got token {new}, which is not higher"),
             ];
             let headline = format!("gave token {new} for {lock} after token {old}");
-            return Some(proof.violation(("token went back", lock), headline, argument));
+            return Some(proof.violation((TOKEN_WENT_BACK, lock), headline, argument));
         }
     }
     None

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::properties::NON_BLOCKING;
 use tribunal_history::{Call, Completion, ErrorClass, Finding, Function, Nanos, Record, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
@@ -42,7 +43,7 @@ impl Checker for NonBlocking {
 }
 
 impl Account for NonBlocking {
-    const NAME: &'static str = "non-blocking";
+    const NAME: &'static str = NON_BLOCKING;
     const OBJECT: &'static str = "the system";
     const PER_KEY: bool = false;
 

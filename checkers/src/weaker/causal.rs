@@ -1,5 +1,7 @@
 //! The checkers `causal-consistency` and `causal-convergence`.
 
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+use tribunal_history::properties::{CAUSAL_CONSISTENCY, CAUSAL_CONVERGENCE};
 use tribunal_history::{Finding, Record};
 
 use super::clocks::Clocks;
@@ -21,7 +23,7 @@ const MEMORY_CHECK_INTERVAL: usize = 4_096;
 
 /// Anomalies of the four patterns that violate causal consistency.
 const CAUSAL_ANOMALIES: [&str; 4] =
-    ["causality cycle", "value from nowhere", "write not seen", "overwritten value seen"];
+    ["causality cycle", VALUE_FROM_NOWHERE, "write not seen", "overwritten value seen"];
 
 /// Checker for causal consistency: the operations that causally precede a read explain its value.
 ///
@@ -54,7 +56,7 @@ impl CausalConsistency {
 
 impl Checker for CausalConsistency {
     fn name(&self) -> &'static str {
-        if self.convergent { "causal-convergence" } else { "causal-consistency" }
+        if self.convergent { CAUSAL_CONVERGENCE } else { CAUSAL_CONSISTENCY }
     }
 
     fn anomalies(&self) -> Vec<&'static str> {

@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_history::anomalies::{COPIES_DIFFER_IN_THE_END, LOST_WRITE, VALUE_FROM_NOWHERE};
+use tribunal_history::properties::CONVERGENCE;
 use tribunal_history::{
     Call, DetailKind, FaultRecord, Finding, Function, Injection, Nanos, Record, ValueId, Verdict,
 };
@@ -70,7 +72,7 @@ impl Convergence {
 
 impl Checker for Convergence {
     fn name(&self) -> &'static str {
-        "convergence"
+        CONVERGENCE
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
@@ -83,7 +85,7 @@ impl Checker for Convergence {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["copies differ in the end", "lost write", "old value in the end", "value from nowhere"]
+        vec![COPIES_DIFFER_IN_THE_END, LOST_WRITE, "old value in the end", VALUE_FROM_NOWHERE]
     }
 }
 
@@ -388,7 +390,7 @@ fn add_counterexample(part: &Trace<'_>, outcome: &Outcome, finding: &mut Finding
     finding.subject.clone_from(&key);
     let (blamed, line, calls, headline) = match outcome {
         Outcome::Differ(one, other) => {
-            finding.anomaly = "copies differ in the end".to_owned();
+            finding.anomaly = COPIES_DIFFER_IN_THE_END.to_owned();
             let line = "@ and @ are final reads, and nothing was written in between: they must \
                 agree: a contradiction";
             let headline =
@@ -396,7 +398,7 @@ fn add_counterexample(part: &Trace<'_>, outcome: &Outcome, finding: &mut Finding
             (*other, line, vec![call(*one), call(*other)], headline)
         }
         Outcome::Lost(read, lasts) if lasts.is_empty() => {
-            finding.anomaly = "value from nowhere".to_owned();
+            finding.anomaly = VALUE_FROM_NOWHERE.to_owned();
             let line = "@ saw a value that no operation had written: a contradiction";
             (
                 *read,
@@ -407,7 +409,7 @@ fn add_counterexample(part: &Trace<'_>, outcome: &Outcome, finding: &mut Finding
         }
         Outcome::Lost(read, lasts) => {
             let lost = lasts.len() == 1;
-            finding.anomaly = if lost { "lost write" } else { "old value in the end" }.to_owned();
+            finding.anomaly = if lost { LOST_WRITE } else { "old value in the end" }.to_owned();
             for last in lasts.iter().take(8) {
                 argument.add_line(
                     "@ was acknowledged, and no acknowledged write followed it;",

@@ -1,5 +1,6 @@
 //! The checker `sequential-per-key`: for each key, one order that keeps the order of each process.
 
+use tribunal_history::properties::SEQUENTIAL_PER_KEY;
 use tribunal_history::{Cost, Finding, Record, Verdict};
 
 use super::blocks::Blocks;
@@ -31,7 +32,7 @@ pub(crate) const BYTES_PER_ACCESS: usize = 96;
 
 impl Checker for PerKeySequential {
     fn name(&self) -> &'static str {
-        "sequential-per-key"
+        SEQUENTIAL_PER_KEY
     }
 
     fn anomalies(&self) -> Vec<&'static str> {

@@ -1,5 +1,7 @@
 //! The checker `pram`: every process sees the writes of each other process in their order.
 
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+use tribunal_history::properties::PRAM;
 use tribunal_history::{Finding, Record, Verdict};
 
 use super::meter::Meter;
@@ -30,11 +32,11 @@ const CLAIM: &str = "PRAM consistent";
 
 impl Checker for Pram {
     fn name(&self) -> &'static str {
-        "pram"
+        PRAM
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["value from nowhere", "write not seen", "causality cycle", "writes in two orders"]
+        vec![VALUE_FROM_NOWHERE, "write not seen", "causality cycle", "writes in two orders"]
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {

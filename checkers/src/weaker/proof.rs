@@ -1,5 +1,6 @@
 //! Text for a contradiction between the pairs of a relation.
 
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
 use tribunal_history::{Nanos, Witness};
 
 use super::argument_builder::ArgumentBuilder;
@@ -102,7 +103,7 @@ impl Proof<'_> {
         let headline =
             format!("{} was read with a value that no operation wrote", self.key(reader));
         let line = "@ saw a value that no operation wrote: a contradiction";
-        ("value from nowhere", headline, (line.to_owned(), vec![reader]))
+        (VALUE_FROM_NOWHERE, headline, (line.to_owned(), vec![reader]))
     }
 
     fn unwritten(

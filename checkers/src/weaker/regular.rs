@@ -1,6 +1,8 @@
 //! The checker `regular`: a read returns no value that was certainly replaced before the read
 //! began.
 
+use tribunal_history::anomalies::{STALE_READ, VALUE_FROM_NOWHERE};
+use tribunal_history::properties::REGULAR;
 use tribunal_history::{Finding, Record, ValueId, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -29,11 +31,11 @@ pub struct Regular;
 
 impl Checker for Regular {
     fn name(&self) -> &'static str {
-        "regular"
+        REGULAR
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["value from nowhere", "stale read"]
+        vec![VALUE_FROM_NOWHERE, STALE_READ]
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
@@ -163,17 +165,17 @@ fn irregular_finding(
             argument.add_line("@ had ended when @ began;", &[call(source), call(newer)]);
             argument.add_line("@ had ended when @ began;", &[call(newer), call(read)]);
             let line = "yet @ saw what @ wrote, and no newer write has this value: a contradiction";
-            ("stale read", "was read with a replaced value", line, vec![call(read), call(source)])
+            (STALE_READ, "was read with a replaced value", line, vec![call(read), call(source)])
         }
         (None, Some(newer)) if is_nil => {
             argument.add_line("@ had ended when @ began;", &[call(newer), call(read)]);
             let line = "yet @ saw the key as it was before any write: a contradiction";
-            ("stale read", "was read as if never written", line, vec![call(read)])
+            (STALE_READ, "was read as if never written", line, vec![call(read)])
         }
         _ => {
             let line = "@ saw a value that no write begun before it ended wrote: a contradiction";
             let headline = "was read with a value that no operation had written";
-            ("value from nowhere", headline, line, vec![call(read)])
+            (VALUE_FROM_NOWHERE, headline, line, vec![call(read)])
         }
     };
     let key = part.key_name(0);

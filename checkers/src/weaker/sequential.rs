@@ -1,6 +1,7 @@
 //! The checker `sequential-consistency`: one order of all operations that keeps the order of each
 //! process.
 
+use tribunal_history::properties::SEQUENTIAL_CONSISTENCY;
 use tribunal_history::{Finding, Record, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -37,7 +38,7 @@ const CLAIM: &str = "sequentially consistent";
 
 impl Checker for SequentialConsistency {
     fn name(&self) -> &'static str {
-        "sequential-consistency"
+        SEQUENTIAL_CONSISTENCY
     }
 
     fn anomalies(&self) -> Vec<&'static str> {

@@ -2,6 +2,8 @@
 
 use std::sync::LazyLock;
 
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+use tribunal_history::properties::SESSION_GUARANTEES;
 use tribunal_history::{Finding, Record, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -37,7 +39,7 @@ pub struct SessionGuarantees;
 
 impl Checker for SessionGuarantees {
     fn name(&self) -> &'static str {
-        "session-guarantees"
+        SESSION_GUARANTEES
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
@@ -49,7 +51,7 @@ impl Checker for SessionGuarantees {
             };
             Guarantee::ALL.into_iter().flat_map(sets).collect::<Vec<_>>()
         });
-        NAMES.iter().map(String::as_str).chain(["value from nowhere"]).collect()
+        NAMES.iter().map(String::as_str).chain([VALUE_FROM_NOWHERE]).collect()
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {

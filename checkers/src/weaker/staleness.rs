@@ -1,5 +1,7 @@
 //! The checker `bounded-staleness`: measures the age of the values that reads return.
 
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+use tribunal_history::properties::BOUNDED_STALENESS;
 use tribunal_history::{Finding, Nanos, Record, TimeBase, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -46,13 +48,13 @@ impl BoundedStaleness {
 
 impl Checker for BoundedStaleness {
     fn name(&self) -> &'static str {
-        "bounded-staleness"
+        BOUNDED_STALENESS
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
         vec![
             "too stale",
-            "value from nowhere",
+            VALUE_FROM_NOWHERE,
             "value read before it was written",
             "writes in an impossible order",
             "lost update",
@@ -364,7 +366,7 @@ impl BoundedStaleness {
             Staleness::Nowhere(reader) => {
                 let line = "@ saw a value that no operation wrote: a contradiction";
                 (
-                    "value from nowhere",
+                    VALUE_FROM_NOWHERE,
                     "a read returned a value that no operation wrote",
                     line,
                     vec![*reader as u32],

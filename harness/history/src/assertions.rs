@@ -5,10 +5,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::anomalies::FAILED_ASSERTION;
 use crate::{Check, Digest, GateKind, Nanos, NodeId};
 
-/// Anomaly of a false `always`, or of a reached `unreachable`.
-pub const FAILED_ASSERTION: &str = "failed assertion";
 /// File of a run with its list of [`Assertion`]s.
 pub const ASSERTIONS_FILE: &str = "assertions.json";
 /// Largest number of assertions whose coverage is counted.

@@ -6,7 +6,6 @@ pub(crate) mod message;
 mod nights;
 
 pub use entry::KnownEntry;
-pub(crate) use entry::{EXIT, NO_CRASH};
 
 use std::path::{Path, PathBuf};
 

@@ -46,6 +46,7 @@ pub use system::served_by;
 pub(crate) use system::{load, workload_names};
 
 use tribunal_engine::Fitting;
+use tribunal_history::anomalies::STALE_READ;
 use tribunal_history::{BugSet, Plan, RunPlan, Seed, Setting};
 use tribunal_systems::Foreign;
 use tribunal_workloads::GeneratorOptions;
@@ -151,7 +152,7 @@ pub(crate) fn prepare_from(
     let (stop_on_violation, verify) = (settings.stop_on_violation, verify(settings, &cluster)?);
     let thresholds = Threshold::parse_all(&settings.threshold)?;
     let knows_stale_reads =
-        context.known.of_system(&plan.system).any(|it| it.anomaly == "stale read");
+        context.known.of_system(&plan.system).any(|it| it.anomaly == STALE_READ);
     let mut prepared = PreparedTest {
         plan,
         settings: Vec::new(),

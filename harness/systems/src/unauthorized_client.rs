@@ -47,7 +47,7 @@ impl ClientSecurity {
 }
 
 /// Name of the check that unauthorized clients make.
-pub const RIGHTS: &str = "rights";
+pub const RIGHTS: &str = tribunal_history::properties::RIGHTS;
 
 /// Client that lacks a right and tries to use it nevertheless.
 #[derive(Clone)]

@@ -1,6 +1,6 @@
 //! Texts about the assertions inside the system of one run.
 
-use tribunal_history::assertions::FAILED_ASSERTION;
+use tribunal_history::anomalies::FAILED_ASSERTION;
 use tribunal_history::{Check, GateKind, Trial};
 
 use crate::known::unmarked_details;

@@ -2,6 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_history::anomalies::{COPIES_DIFFER_IN_THE_END, TAKEN_TWICE, UNASKED_EXIT};
+use tribunal_history::properties::{
+    COMMANDS, CONVERGES, FAILURE_DETECTOR, ISOLATION, LINEARIZABLE,
+};
 use tribunal_history::{
     Check, DetailKind, ExpectedViolation, FaultFamily, Finding, GateKind, Plan, Record, RunState,
     Trial, Verdict,
@@ -27,15 +31,15 @@ const ERROR_END: usize = 160;
 /// Maximum number of further violations below the sentence. The table of properties has the rest.
 const OTHER_VIOLATIONS_MAX: usize = 3;
 /// Checkers whose summaries contain measurements. Reports show these summaries for a pass as well.
-const MEASURING_CHECKERS: [&str; 3] = ["failure-detector", "converges", "commands"];
+const MEASURING_CHECKERS: [&str; 3] = [FAILURE_DETECTOR, CONVERGES, COMMANDS];
 
 /// Words that carry the meaning of an anomaly's name.
 const TELLING_WORDS: [&str; 6] = ["lost", "empty", "refused", "twice", "two", "order"];
 /// Anomalies, with the other words in which checkers state them.
 const PARAPHRASES: [(&str, &str); 3] = [
-    ("unasked exit", "unexpectedly"),
-    ("taken twice", "more often"),
-    ("copies differ in the end", "differ"),
+    (UNASKED_EXIT, "unexpectedly"),
+    (TAKEN_TWICE, "more often"),
+    (COPIES_DIFFER_IN_THE_END, "differ"),
 ];
 
 /// Texts that describe a run.
@@ -234,7 +238,7 @@ impl Summary {
             some => format!("under {}", counted(some, "fault", "faults")),
         };
         // The record of a long file lacks the operations that were judged and dropped.
-        let drops = |checker: &str| ["linearizable", "isolation"].contains(&checker);
+        let drops = |checker: &str| [LINEARIZABLE, ISOLATION].contains(&checker);
         let judged = trial.findings.iter().filter(|it| drops(&it.checker));
         let operations = judged.map(|it| it.cost.operations).fold(self.operations, u64::max);
         let operations = counted(operations, "operation", "operations");
@@ -429,7 +433,7 @@ fn headline(finding: &Finding, cause: &Cause, record: &Record) -> String {
     // The checker counts a crash's own fatal lines, which would read as further crashes.
     let lines = record.log_matches.len() as u64;
     let crash = sentence.strip_suffix(&format!(", and {lines} more"));
-    if let Some(crash) = crash.filter(|_| finding.anomaly == "unasked exit") {
+    if let Some(crash) = crash.filter(|_| finding.anomaly == UNASKED_EXIT) {
         sentence =
             format!("{crash} (the logs have {})", counted(lines, "fatal line", "fatal lines"));
     }

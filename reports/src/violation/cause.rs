@@ -1,5 +1,6 @@
 //! The first facts about a violation: the broken rule, the nodes, and the faults that matter.
 
+use tribunal_history::properties::INVARIANTS;
 use tribunal_history::{
     DetailKind, FaultId, Finding, Nanos, NodeId, Record, Removed, Trial, Verdict, Witness,
     leaderships,
@@ -98,7 +99,7 @@ impl Cause {
 }
 
 fn rule_text(finding: &Finding) -> String {
-    let name = if finding.checker == "invariants" { &finding.anomaly } else { &finding.checker };
+    let name = if finding.checker == INVARIANTS { &finding.anomaly } else { &finding.checker };
     match rule(name) {
         Some(rule) => format!("{name}: {rule}"),
         None => clean(name, 60),

@@ -10,6 +10,7 @@ mod outages;
 
 use std::collections::BTreeSet;
 
+use tribunal_history::anomalies::{Anomaly, LOST_WRITE, Sign};
 use tribunal_history::{Call, Finding, History, Nanos, NodeId, Phase, Record, Trial, Witness};
 
 use crate::violation::answer::Answer;
@@ -18,9 +19,6 @@ use crate::violation::answer::Answer;
 const EVENTS_MAX: usize = 400_000;
 /// Largest number of elements in all its results together.
 const ELEMENTS_MAX: usize = 20_000_000;
-/// Anomalies that are about the state at the end of a run.
-const ABOUT_THE_END: [&str; 3] =
-    ["copies differ in the end", "different leaders in the end", "wrong final count"];
 
 /// Whether a violation ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,9 +81,10 @@ struct Calls<'a> {
 
 /// Measures a violation of this run. O(n log n) in the operations and the elements of results.
 pub fn extent(trial: &Trial, record: &Record, violation: &Finding) -> Extent {
-    let counted = match violation.anomaly.as_str() {
-        "unasked exit" => outages::exits(record),
-        "progress" => Calls::of(trial, &record.history)
+    let anomaly = Anomaly::of(&violation.anomaly);
+    let counted = match anomaly.sign {
+        Sign::Exit => outages::exits(record),
+        Sign::Unserved => Calls::of(trial, &record.history)
             .and_then(|calls| outages::unserved(trial, &calls, &named_nodes(trial, violation))),
         _ => of_data(trial, &record.history, violation),
     };
@@ -98,7 +97,7 @@ pub fn extent(trial: &Trial, record: &Record, violation: &Finding) -> Extent {
             nodes: nodes.into_iter().collect(),
             from: violation.at,
             until: violation.at,
-            course: match ABOUT_THE_END.contains(&violation.anomaly.as_str()) {
+            course: match anomaly.is_about_the_end {
                 true => Course::Lasting,
                 false => Course::NotKnown,
             },
@@ -112,33 +111,27 @@ pub fn extent(trial: &Trial, record: &Record, violation: &Finding) -> Extent {
 fn of_data(trial: &Trial, history: &History, violation: &Finding) -> Option<Extent> {
     let witness = violation.witness.as_ref().filter(|_| !history.has_own_object())?;
     let calls = Calls::of(trial, history)?;
-    let measures: &[fn(&Calls<'_>) -> Option<Extent>] = match violation.anomaly.as_str() {
+    let sign = Anomaly::of(&violation.anomaly).sign;
+    let measures: &[fn(&Calls<'_>) -> Option<Extent>] = match sign {
         // A read can also be stale against another read, which the measure does not see.
-        "stale read" => match answers::stale(&calls) {
+        Sign::StaleAnswer => match answers::stale(&calls) {
             None => &[elements::lost],
             stale => return stale,
         },
-        "wrong total" => &[answers::wrong_totals],
-        "duplicate id" => &[answers::reused_ids],
-        "token went back" | "token given twice" => &[answers::old_tokens],
-        name if name.starts_with("duplicate") || name == "taken twice" => {
-            return elements::duplicated(&calls);
-        }
-        _ if forbids_staleness(violation) => &[elements::lost, answers::stale],
+        Sign::WrongTotal => &[answers::wrong_totals],
+        Sign::ReusedId => &[answers::reused_ids],
+        Sign::OldToken => &[answers::old_tokens],
+        Sign::Duplicate => return elements::duplicated(&calls),
+        _ if violation.property().forbids_staleness => &[elements::lost, answers::stale],
         _ => &[elements::lost],
     };
     let mut extents = measures.iter().filter_map(|measure| measure(&calls));
     let mut extent = extents.find(|extent| extent.case_in(witness).is_some())?;
     // No delay explains a write that the engine found on no node.
-    if violation.anomaly == "lost write" && extent.cases.iter().any(|it| calls.is_final(it)) {
+    if violation.anomaly == LOST_WRITE && extent.cases.iter().any(|it| calls.is_final(it)) {
         extent.course = Course::Lasting;
     }
     Some(extent)
-}
-
-/// Whether every stale read breaks the checker's rule. Elsewhere most of them are harmless.
-pub(crate) fn forbids_staleness(violation: &Finding) -> bool {
-    ["linearizable", "regular", "counter"].contains(&violation.checker.as_str())
 }
 
 /// Position of the operation that fits no order, or else of the one that ended last.

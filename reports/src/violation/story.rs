@@ -7,6 +7,8 @@ mod fault_text;
 mod last_case;
 mod role_text;
 
+use tribunal_history::anomalies::{FATAL_LOG_LINE, LOST_ELEMENT, OUT_OF_ORDER};
+use tribunal_history::properties::BANK;
 use tribunal_history::{
     EventKindName, FaultId, Finding, Function, History, Nanos, NodeId, Record, Trial, Witness,
 };
@@ -16,7 +18,7 @@ use crate::faults::view::FaultView;
 use crate::text::{capitalised, clean, seconds, shortened};
 use crate::violation::answer::Answer;
 use crate::violation::decisive_pair::last_change_before;
-use crate::violation::extent::{Course, Extent, Symptom, culprit, extent, forbids_staleness};
+use crate::violation::extent::{Course, Extent, Symptom, culprit, extent};
 
 /// Maximum length of an operation, in characters.
 const LABEL_MAX: usize = 64;
@@ -79,7 +81,7 @@ impl Story {
         let two_leaders = scene
             .and_then(|scene| role_text::two_leaders(record, scene, trial.plan.cluster == "sim"));
         let are_all_wrong = match extent.symptom {
-            Symptom::Stale(_) => forbids_staleness(finding),
+            Symptom::Stale(_) => finding.property().forbids_staleness,
             other => other == Symptom::WrongTotal,
         };
         let precedes_faults = are_all_wrong
@@ -92,9 +94,9 @@ impl Story {
                 .or_else(|| last_case::clause(&extent, it, &record.history))
         });
         let reach = match finding.anomaly.as_str() {
-            "fatal log line" => extent_text::fatal_lines(record),
+            FATAL_LOG_LINE => extent_text::fatal_lines(record),
             // The headline has the checker's own count.
-            _ if finding.checker == "bank" && extent.symptom == Symptom::NotCounted => None,
+            _ if finding.checker == BANK && extent.symptom == Symptom::NotCounted => None,
             _ => extent_text::sentence(&extent, finding.witness.as_ref(), precedes_faults),
         };
         let sentences = [
@@ -118,8 +120,8 @@ impl Story {
 
 fn correction(finding: &Finding, extent: &Extent) -> &'static str {
     match (finding.anomaly.as_str(), extent.symptom, extent.course) {
-        ("lost element", Symptom::Stale(_), Course::Passing) => " (later reads were right again)",
-        ("out of order", Symptom::Lost, _) => " (acknowledged elements went missing)",
+        (LOST_ELEMENT, Symptom::Stale(_), Course::Passing) => " (later reads were right again)",
+        (OUT_OF_ORDER, Symptom::Lost, _) => " (acknowledged elements went missing)",
         _ => "",
     }
 }

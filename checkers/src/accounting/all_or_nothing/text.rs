@@ -1,6 +1,7 @@
 //! Texts of the violations that the checker `all-or-nothing` reports.
 
 use tribunal_history::ValueId;
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
 
 use super::{Reason, Store, Violation};
 use crate::accounting::key_result::KeyViolation;
@@ -158,7 +159,7 @@ impl Store<'_> {
         let headline = format!("showed {saw} in register {name}, which no transaction had written");
         let subject = format!("register {name}");
         let reason = format!("no transaction had written {saw}");
-        let kind = ("value from nowhere", subject);
+        let kind = (VALUE_FROM_NOWHERE, subject);
         self.violation(kind, headline, (proof, reader), (&reason, argument))
     }
 

@@ -1,6 +1,7 @@
 //! Anomaly classes of a log, their cases, and the number of cases of each class.
 
 use tribunal_history::ValueId;
+use tribunal_history::anomalies::{GROUP_SKIP, LOST_WRITE, VALUE_FROM_NOWHERE};
 
 use super::walk::Span;
 
@@ -32,11 +33,11 @@ pub(super) enum Class {
 
 /// Names in findings, in the order of [`Class`].
 const NAMES: [&str; 20] = [
-    "lost write",
+    LOST_WRITE,
     "inconsistent offsets",
     "duplicate",
     "aborted read",
-    "value from nowhere",
+    VALUE_FROM_NOWHERE,
     "precommitted read",
     "G1c",
     "G1c-realtime",
@@ -47,7 +48,7 @@ const NAMES: [&str; 20] = [
     "internal nonmonotonic send",
     "nonmonotonic send",
     "committed offset ahead",
-    "group skip",
+    GROUP_SKIP,
     "internal send skip (no violation)",
     "nonmonotonic poll after subscribe (no violation)",
     "poll skip after subscribe (no violation)",

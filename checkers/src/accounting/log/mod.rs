@@ -14,6 +14,7 @@ mod tests;
 mod text;
 mod walk;
 
+use tribunal_history::properties::LOG;
 use tribunal_history::{DetailKind, Finding, Record, Verdict};
 
 use self::class::{Class, Classes, Tallies};
@@ -127,7 +128,7 @@ impl Checker for Log {
 }
 
 impl Account for Log {
-    const NAME: &'static str = "log";
+    const NAME: &'static str = LOG;
     const OBJECT: &'static str = "the log";
     const PER_KEY: bool = false;
 

@@ -1,5 +1,7 @@
 //! Explains lost, unexpected and duplicated elements of a queue.
 
+use tribunal_history::anomalies::{LOST_ELEMENT, UNEXPECTED_ELEMENT};
+
 use super::flow::{Flow, NONE, Urgency};
 use crate::accounting::key_calls::is_fail;
 use crate::accounting::key_result::KeyViolation;
@@ -59,7 +61,7 @@ impl Flow<'_> {
         );
         let proof =
             (proof, format!("it left the queue empty, and no operation returned {name}"), argument);
-        self.violation((number, empty), "lost element", headline, proof)
+        self.violation((number, empty), LOST_ELEMENT, headline, proof)
     }
 
     pub(super) fn unexpected_violation(&self, number: usize) -> KeyViolation {
@@ -83,7 +85,7 @@ impl Flow<'_> {
             plural(self.sum(|one| u64::from(one.unexpected != NONE)), "unexpected element")
         );
         let proof = (proof, format!("no operation had put {name} in"), argument);
-        self.violation((number, taker), "unexpected element", headline, proof)
+        self.violation((number, taker), UNEXPECTED_ELEMENT, headline, proof)
     }
 
     pub(super) fn duplicated_violation(&self, number: usize) -> KeyViolation {

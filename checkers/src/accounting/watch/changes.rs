@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+
 use super::operations::{Change, Operation, Operations};
 use super::{Stop, breach};
 use crate::accounting::unknown_reason::UnknownReason;
@@ -80,7 +82,7 @@ impl<'a> Changes<'a> {
         if put.is_none() && !change.value.is_nil() {
             let line = format!("{{0}} reported {}", operations.text(change));
             let why = "but no such put was made, or it failed";
-            return breach(("value from nowhere", revision), &[reporter], &[&line, why]);
+            return breach((VALUE_FROM_NOWHERE, revision), &[reporter], &[&line, why]);
         }
         if let Some(other) = put.and_then(|put| self.of_put.insert(put, revision)) {
             return conflict(&self.by_revision[&other], "a put happens once");

@@ -7,6 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
+
 use super::changes::{Changes, Known};
 use super::operations::{Change, Operation};
 use super::{Stop, breach};
@@ -95,7 +97,7 @@ impl Walk<'_> {
                 true => "but no delete that had begun by then is left to explain it",
                 false => "but the key did not exist then",
             };
-            return self.refuse(("value from nowhere", revision), &[known.reporter], &[&line, why]);
+            return self.refuse((VALUE_FROM_NOWHERE, revision), &[known.reporter], &[&line, why]);
         };
         self.evidence.push((revision, writer));
         let confirmed = Some((revision, known.reporter));

@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::properties::LINEARIZABLE;
 use tribunal_history::{Cost, Finding, UnsupportedOperation, ValueId, Values, Verdict};
 
-use super::LINEARIZABLE;
 use crate::count::{plural, with_thousands};
 use crate::linearizability::decide::SEARCH;
 use crate::linearizability::engine::Exhausted;

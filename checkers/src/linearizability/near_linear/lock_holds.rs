@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::anomalies::{TOKEN_GIVEN_TWICE, TOKEN_WENT_BACK};
 
 use super::blocks::{BlockConflict, Placed, block_order};
 use super::forced_order::{Ranked, forced_order};
@@ -306,12 +307,12 @@ pub(crate) fn classify(conflict: &[Interval<FencedLock>]) -> Class {
         for (other, later) in &given {
             if one.precedes(later) && token >= other {
                 return Class {
-                    class: "token went back",
+                    class: TOKEN_WENT_BACK,
                     headline: "gave a token that is not greater than one before",
                 };
             }
             if token == other && one.call != later.call {
-                return Class { class: "token given twice", headline: "gave one token twice" };
+                return Class { class: TOKEN_GIVEN_TWICE, headline: "gave one token twice" };
             }
         }
     }

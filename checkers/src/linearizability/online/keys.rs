@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
+use tribunal_history::properties::LINEARIZABLE;
 use tribunal_history::{Call, Completion, Event, EventKind, History, ProcessId, ValueId, Values};
 
 use super::recheck::Recheck;
 use super::{Alarm, Monitor, Step, Stream, Watching};
 use crate::Notation;
 use crate::linearizability::interval::moment;
-use crate::linearizability::linearizable::LINEARIZABLE;
 
 /// Maximum number of operations stored for a key that a stream judges. If the stream gives up
 /// before the key has more, the key is judged again at intervals instead.

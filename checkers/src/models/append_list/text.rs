@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use tribunal_history::ValueId;
+use tribunal_history::anomalies::{DUPLICATE_APPEND, LOST_WRITE, STALE_READ, VALUE_FROM_NOWHERE};
 
 use super::AppendList;
 use crate::Interval;
@@ -12,20 +13,20 @@ use crate::models::text::Class;
 pub(super) fn classify(conflict: &[Interval<AppendList>], all: &[Interval<AppendList>]) -> Class {
     if conflict.iter().any(|reader| shows_unappended(reader, all)) {
         return Class {
-            class: "value from nowhere",
+            class: VALUE_FROM_NOWHERE,
             headline: "returned an element that no operation appended",
         };
     }
     if conflict.iter().any(|reader| shows_duplicate(reader, all)) {
         let headline = "shows one append more than once";
-        return Class { class: "duplicate append", headline };
+        return Class { class: DUPLICATE_APPEND, headline };
     }
     if let Some(lost) = conflict.iter().find_map(|reader| missing_element(reader, conflict)) {
         let shown = all.iter().filter_map(Interval::listed).any(|seen| seen.contains(&lost));
         return if shown {
-            Class { class: "stale read", headline: "showed an older state" }
+            Class { class: STALE_READ, headline: "showed an older state" }
         } else {
-            Class { class: "lost write", headline: "lost an acknowledged append" }
+            Class { class: LOST_WRITE, headline: "lost an acknowledged append" }
         };
     }
     if forked(conflict) {

@@ -7,6 +7,9 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
+use tribunal_history::anomalies::{
+    DUPLICATE_APPEND, LOST_WRITE, NOT_LINEARIZABLE, STALE_READ, VALUE_FROM_NOWHERE,
+};
 
 use super::tokens::{Tokens, is_made_of};
 use super::{Cell, CellInput, Datum};
@@ -61,18 +64,18 @@ impl Anomaly {
     /// Name of the class in findings.
     pub(crate) const fn class(&self) -> &'static str {
         match self {
-            Anomaly::Nowhere { .. } => "value from nowhere",
+            Anomaly::Nowhere { .. } => VALUE_FROM_NOWHERE,
             Anomaly::LostUpdate { .. } => "lost update",
-            Anomaly::DuplicateAppend { .. } => "duplicate append",
+            Anomaly::DuplicateAppend { .. } => DUPLICATE_APPEND,
             Anomaly::Overwritten { lost: true, .. } | Anomaly::MissingAppend { lost: true, .. } => {
-                "lost write"
+                LOST_WRITE
             }
             Anomaly::Overwritten { .. }
             | Anomaly::MissingAppend { .. }
             | Anomaly::Superseded { .. }
             | Anomaly::Shrunk { .. }
-            | Anomaly::BackInTime { .. } => "stale read",
-            Anomaly::Other => "not linearizable",
+            | Anomaly::BackInTime { .. } => STALE_READ,
+            Anomaly::Other => NOT_LINEARIZABLE,
         }
     }
 

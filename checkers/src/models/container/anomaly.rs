@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::anomalies::{OUT_OF_ORDER, TAKEN_TWICE, VALUE_FROM_NOWHERE};
+
 use super::{Container, ContainerInput, ContainerOutput, Discipline};
 use crate::{Interval, Kind, Speaker};
 
@@ -64,10 +66,10 @@ pub(crate) fn classify<D: Discipline>(conflict: &[Operation<D>], all: &[Operatio
 impl<D: Discipline> Kind<Container<D>> for Anomaly {
     fn class(&self) -> &'static str {
         match self {
-            Anomaly::Nowhere => "value from nowhere",
-            Anomaly::Twice => "taken twice",
+            Anomaly::Nowhere => VALUE_FROM_NOWHERE,
+            Anomaly::Twice => TAKEN_TWICE,
             Anomaly::NotEmpty => "empty while not",
-            Anomaly::OutOfOrder => "out of order",
+            Anomaly::OutOfOrder => OUT_OF_ORDER,
         }
     }
 

@@ -1,5 +1,6 @@
 //! Anomaly classes of conflicts on a counter, and the arguments that explain them.
 
+use tribunal_history::anomalies::{COUNT_TOO_HIGH, COUNT_TOO_LOW, NOT_LINEARIZABLE};
 use tribunal_history::{Call, Function};
 
 use super::{Counter, CounterInput, CounterOutput};
@@ -35,9 +36,9 @@ impl Anomaly {
 impl Kind<Counter> for Anomaly {
     fn class(&self) -> &'static str {
         match self {
-            Anomaly::TooLow { .. } => "count too low",
-            Anomaly::TooHigh { .. } => "count too high",
-            Anomaly::Other => "not linearizable",
+            Anomaly::TooLow { .. } => COUNT_TOO_LOW,
+            Anomaly::TooHigh { .. } => COUNT_TOO_HIGH,
+            Anomaly::Other => NOT_LINEARIZABLE,
         }
     }
 

@@ -1,5 +1,7 @@
 //! Anomaly classes of conflicts on a log.
 
+use tribunal_history::anomalies::{STALE_READ, VALUE_FROM_NOWHERE};
+
 use super::Log;
 use crate::Interval;
 use crate::models::text::Class;
@@ -40,7 +42,7 @@ pub(super) fn classify(conflict: &[Interval<Log>], all: &[Interval<Log>]) -> Cla
     });
     if from_nowhere {
         return Class {
-            class: "value from nowhere",
+            class: VALUE_FROM_NOWHERE,
             headline: "showed a message that no operation had sent",
         };
     }
@@ -56,7 +58,7 @@ pub(super) fn classify(conflict: &[Interval<Log>], all: &[Interval<Log>]) -> Cla
             })
     };
     if pairs().any(|(one, other)| lacks(one, other) || lacks(other, one)) {
-        return Class { class: "stale read", headline: "showed an older state" };
+        return Class { class: STALE_READ, headline: "showed an older state" };
     }
     let reordered = |earlier: &Interval<Log>, later: &Interval<Log>| {
         earlier.precedes(later) && later.offset().is_some() && later.offset() < earlier.offset()

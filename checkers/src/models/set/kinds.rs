@@ -1,5 +1,7 @@
 //! Anomaly classes of conflicts on a set.
 
+use tribunal_history::anomalies::{ELEMENT_FROM_NOWHERE, LOST_ELEMENT, REMOVED_ELEMENT};
+
 use super::{Set, SetInput, SetOutput, saw};
 use crate::Interval;
 use crate::models::Data;
@@ -26,7 +28,7 @@ pub(super) fn classify<V: Data>(conflict: &[Interval<Set<V>>], all: &[Interval<S
             // The observer found the element, but no add can have put it in.
             if sees(observer, true) && add().next().is_none() {
                 return Class {
-                    class: "element from nowhere",
+                    class: ELEMENT_FROM_NOWHERE,
                     headline: "returned an element that no operation had added",
                 };
             }
@@ -37,7 +39,7 @@ pub(super) fn classify<V: Data>(conflict: &[Interval<Set<V>>], all: &[Interval<S
                 there && earlier.precedes(observer)
             });
             if sees(observer, false) && was_there && remove().next().is_none() {
-                found = Class { class: "lost element", headline: "lost an element" };
+                found = Class { class: LOST_ELEMENT, headline: "lost an element" };
             }
             // The observer found the element after it was removed, and no add can have put it in
             // again.
@@ -48,7 +50,7 @@ pub(super) fn classify<V: Data>(conflict: &[Interval<Set<V>>], all: &[Interval<S
             });
             if sees(observer, true) && gone {
                 found = Class {
-                    class: "removed element",
+                    class: REMOVED_ELEMENT,
                     headline: "returned an element that had been removed",
                 };
             }

@@ -1,5 +1,7 @@
 //! Anomaly classes of conflicts on a versioned register.
 
+use tribunal_history::anomalies::{STALE_READ, VALUE_FROM_NOWHERE};
+
 use super::{Versioned, VersionedInput};
 use crate::Interval;
 use crate::models::text::Class;
@@ -35,11 +37,11 @@ pub(super) fn classify(conflict: &[Interval<Versioned>]) -> Class {
             && (later < earlier || later == earlier && !is_read(other) && is_read(one))
     };
     if pairs().any(|(one, other)| back(one, other) || back(other, one)) {
-        return Class { class: "stale read", headline: "showed an older state" };
+        return Class { class: STALE_READ, headline: "showed an older state" };
     }
     if conflict.iter().all(|operation| operation.revision().is_some() && is_read(operation)) {
         return Class {
-            class: "value from nowhere",
+            class: VALUE_FROM_NOWHERE,
             headline: "returned a value that no operation wrote",
         };
     }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::anomalies::BLACK_HOLE;
+use tribunal_history::properties::BALANCE;
 use tribunal_history::{Function, NodeId};
 
 use super::answers::{Answer, Request, answers};
@@ -34,7 +36,7 @@ struct Tally {
 }
 
 impl Account for Balance {
-    const NAME: &'static str = "balance";
+    const NAME: &'static str = BALANCE;
     const OBJECT: &'static str = "a balancer";
     const PER_KEY: bool = false;
 
@@ -95,7 +97,7 @@ fn black_hole(
                 "by {balancer} sent {REFUSALS_MAX} requests in a row to instance {instance}, which refused them"
             );
             return Some(proof.violation(
-                ("black hole", format!("instance {instance}")),
+                (BLACK_HOLE, format!("instance {instance}")),
                 headline,
                 argument,
             ));

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::anomalies::{BLACK_HOLE, DEAD_INSTANCE_LISTED, LIVING_INSTANCE_REMOVED};
+use tribunal_history::properties::{HEALTH, LISTINGS};
 use tribunal_history::{Finding, Function, Nanos, NodeId, Record};
 
 use super::answers::{Answer, answers};
@@ -58,12 +60,7 @@ impl Checker for Listings {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec![
-            "dead instance listed",
-            "listed after failover",
-            "living instance removed",
-            "black hole",
-        ]
+        vec![DEAD_INSTANCE_LISTED, "listed after failover", LIVING_INSTANCE_REMOVED, BLACK_HOLE]
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
@@ -110,7 +107,7 @@ fn lives(
 }
 
 impl Account for DeadInstances<'_> {
-    const NAME: &'static str = "listings";
+    const NAME: &'static str = LISTINGS;
     const OBJECT: &'static str = "discovery";
     const PER_KEY: bool = false;
 
@@ -200,13 +197,13 @@ impl DeadInstances<'_> {
             "{} still has the instance {listed} after its death",
             proof.name(position)
         ));
-        let anomaly = if is_grave { "dead instance listed" } else { "listed after failover" };
+        let anomaly = if is_grave { DEAD_INSTANCE_LISTED } else { "listed after failover" };
         proof.violation((anomaly, format!("instance {instance}")), headline, argument)
     }
 }
 
 impl Account for LivingInstances<'_> {
-    const NAME: &'static str = "health";
+    const NAME: &'static str = HEALTH;
     const OBJECT: &'static str = "discovery";
     const PER_KEY: bool = false;
 
@@ -259,7 +256,7 @@ impl Account for LivingInstances<'_> {
                     ),
                     format!("{} does not list it", proof.name(position)),
                 ];
-                let what = ("living instance removed", format!("instance {instance}"));
+                let what = (LIVING_INSTANCE_REMOVED, format!("instance {instance}"));
                 let headline = format!("did not list instance {instance}, which was alive");
                 return Ok(KeyResult::invalid(
                     proof.violation(what, headline, argument),

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_history::anomalies::STALE_READ;
+use tribunal_history::properties::CATALOG;
 use tribunal_history::{Finding, Record};
 
 use super::answers::{Answer, Change, answers};
@@ -31,7 +33,7 @@ impl Checker for CatalogOrder {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["stale read", "lost event", "two values", "instance came back", "wrong list"]
+        vec![STALE_READ, "lost event", "two values", "instance came back", "wrong list"]
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
@@ -40,7 +42,7 @@ impl Checker for CatalogOrder {
 }
 
 impl Account for CatalogOrder {
-    const NAME: &'static str = "catalog";
+    const NAME: &'static str = CATALOG;
     const OBJECT: &'static str = "the catalog";
     const PER_KEY: bool = false;
 
@@ -104,7 +106,7 @@ fn check_real_time(
             let headline = format!("went back from index {known} to {index}");
             let text =
                 "{other} ended before {culprit} began, but {culprit} does not know its changes";
-            return Err(violation(key_calls, (position, other), ("stale read", headline), text));
+            return Err(violation(key_calls, (position, other), (STALE_READ, headline), text));
         }
     }
     Ok(())

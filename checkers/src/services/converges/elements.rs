@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_history::anomalies::{LOST_ELEMENT, VALUE_FROM_NOWHERE};
 use tribunal_history::{Call, Function, History, Nanos, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_ok};
@@ -52,7 +53,7 @@ pub(super) fn wrong_element(
                 && removals.iter().all(|it| calls[*it].completed < calls[**add].invoked)
         };
         Some(match (found.contains(&element), &adds[..]) {
-            (true, []) => (element, "value from nowhere", "has", "nobody added it", Vec::new()),
+            (true, []) => (element, VALUE_FROM_NOWHERE, "has", "nobody added it", Vec::new()),
             (true, [_]) => {
                 let calls = removals.iter().find_map(|removal| has_shown(*removal, element))?;
                 (
@@ -68,7 +69,7 @@ pub(super) fn wrong_element(
                 let add = *adds.iter().find(is_kept)?;
                 (
                     element,
-                    "lost element",
+                    LOST_ELEMENT,
                     "lacks",
                     "its add was acknowledged, and no removal followed",
                     vec![add],

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use tokio::time::Instant;
-use tribunal_history::assertions::{
-    ASSERTIONS_MAX, Assertion, Evaluation, FAILED_ASSERTION, identity, shortened,
-};
+use tribunal_history::anomalies::FAILED_ASSERTION;
+use tribunal_history::assertions::{ASSERTIONS_MAX, Assertion, Evaluation, identity, shortened};
 use tribunal_history::{Action, Claim, NodeId};
 
 use super::line::{LINE_BYTES_MAX, Line, LineEnd, Reported, objects};

@@ -18,4 +18,4 @@ pub use shared::{SHARED, shared_at_node, shared_here};
 pub use steps::{Moment, Stage, Step, Steps};
 pub use test_command::{ExitStatuses, TestCommand, TestPhase, TestResult};
 
-pub use crate::live::step_runner::{FAILED_CHECK, StepResult, StepRunner, TestRunner};
+pub use crate::live::step_runner::{StepResult, StepRunner, TestRunner};

@@ -20,7 +20,7 @@ use super::node_supervisor::NodeStatus;
 use super::running::Running;
 use crate::commands::{CommandRunner, Moment, NodeCommand, Step, Steps};
 use crate::{BoxFuture, Cause, DriverEvent, DriverEvents};
-pub use after_run::{FAILED_CHECK, StepResult};
+pub use after_run::StepResult;
 use start_order::Progress;
 pub use test_runner::TestRunner;
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use tribunal_checkers::Budget;
+use tribunal_history::properties::LINEARIZABLE;
 use tribunal_history::{Finding, Nanos, Record, Verdict};
 
-use super::lasting::LINEARIZABLE;
 use super::obligations::Obligations;
 use super::sorted::make_unknown;
 use super::standing::{Circumstances, Standing};

@@ -1,11 +1,11 @@
 //! Judges a finished run by all its evidence.
 
 use tribunal_checkers::Budget;
-use tribunal_history::assertions::FAILED_ASSERTION;
+use tribunal_history::anomalies::FAILED_ASSERTION;
+use tribunal_history::properties::RIGHTS;
 use tribunal_history::{
     Cost, FaultProfile, Finding, GateKind, Nanos, Record, RunState, Trial, Verdict,
 };
-use tribunal_systems::RIGHTS;
 
 use super::disturbances::Disturbances;
 use super::gates::{idle_bank_gate, judged_claim_gate, stall_gate};
@@ -18,10 +18,7 @@ use super::verdict::give_verdict;
 use crate::OnlineViolation;
 
 /// Anomaly of nodes that do not serve again after the last heal.
-pub const PROGRESS: &str = "progress";
-/// Name of the checker in such a finding of a live run.
-#[doc(hidden)]
-pub const RECOVERY: &str = "recovery";
+pub const PROGRESS: &str = tribunal_history::anomalies::PROGRESS;
 
 /// Observations of a run besides its record and its gates.
 #[derive(Clone, Debug, Default)]

@@ -4,11 +4,11 @@ use std::time::Instant;
 
 use tribunal_cluster::{DiskUse, FailedStart};
 use tribunal_history::FaultFamily::{Disk, Kill, Power};
+use tribunal_history::anomalies::PROGRESS;
+use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
     Cost, FaultRecord, Finding, Nanos, NodeEvent, NodeId, NodeState, Record, Verdict,
 };
-
-use super::evidence::{PROGRESS, RECOVERY};
 
 const REFUSED: &str =
     "does not run on its own files, although its disk only reported errors and is sound again";

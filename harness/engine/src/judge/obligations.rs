@@ -6,13 +6,13 @@ mod prefix_monitor;
 mod prefix_tests;
 
 use tribunal_checkers::{Budget, Checker, IsolationLevel, Monitor};
+use tribunal_history::properties::NOTHING_INVENTED;
 use tribunal_history::{
     Claim, ClaimLevel, FaultProfile, Finding, Nanos, Object, Promise, Record, TestFile, Verdict,
 };
 use tribunal_workloads::Workload;
 
 use super::allowance::Allowance;
-use super::lasting::NOTHING_INVENTED;
 use super::search::{Search, allows_only_staleness};
 use super::sorted::{Judged, Sorted};
 use super::standing::{Circumstances, Excuses};

@@ -11,25 +11,19 @@ mod hidden;
 mod last_reads;
 
 use tribunal_checkers::{Budget, Checker};
+use tribunal_history::anomalies::{LOST_WRITE, NOT_LINEARIZABLE, STALE_READ};
+use tribunal_history::properties::{LINEARIZABLE, Property};
 use tribunal_history::{
     Claim, DetailKind, EventKind, Finding, Function, History, Nanos, Promise, ValueId, Verdict,
 };
 
 use super::allowance::{Allowance, as_of, permits};
-use super::lasting::{
-    LINEARIZABLE, is_of_nodes, is_settled, keeps_its_name, lasting_anomalies, measures_time,
-    names_all,
-};
+use super::lasting::{is_settled, lasting_anomalies};
 use super::sorted::Judged;
 use super::standing::{Excuses, Standing};
 use super::window::in_whole_run;
 use final_values::{FinalValues, name_stale};
 use hidden::{Hidden, HiddenSearch};
-
-const STALE_READ: &str = "stale read";
-const LOST_WRITE: &str = "lost write";
-/// Anomaly of a conflict that has no class.
-const UNNAMED: &str = "not linearizable";
 
 /// One checker's search in a finished record.
 pub(super) struct Search<'a> {
@@ -75,7 +69,7 @@ impl Search<'_> {
     }
 
     pub(super) fn is_ours(&self) -> bool {
-        self.promise.is_some() || is_of_nodes(self.checker.name())
+        self.promise.is_some() || Property::of(self.checker.name()).judges_nodes
     }
 
     /// Lets the final reads decide whether writes were lost, or only read too early.
@@ -112,12 +106,12 @@ impl Search<'_> {
         let (record, name) = (self.excuses.record, self.checker.name());
         let until = end.map(|end| end.since(Nanos(1)));
         let wanted = self.provable(self.forbidden_at(until), end.is_some());
-        if wanted.is_empty() || end.is_none() && names_all(name) {
+        if wanted.is_empty() || end.is_none() && Property::of(name).names_all {
             return true;
         }
         let prefix = end.map(|end| record.before(end));
         let part = prefix.as_ref().unwrap_or(record);
-        if part.history.is_empty() && !is_of_nodes(name) {
+        if part.history.is_empty() && !Property::of(name).judges_nodes {
             return true;
         }
         let standing = |found: &Finding| {
@@ -171,15 +165,15 @@ impl Search<'_> {
         if !is_prefix {
             return forbidden;
         }
-        let name = self.checker.name();
+        let property = Property::of(self.checker.name());
         let forbids_all = forbidden == self.checker.anomalies();
         let mut lasting = lasting_anomalies(self.checker, false);
         if lasting.is_empty() && has_unique_values(&self.excuses.record.history) {
             lasting = lasting_anomalies(self.checker, true);
         }
         forbidden.retain(|anomaly| {
-            let may_change =
-                *anomaly == UNNAMED || measures_time(name) && !keeps_its_name(name, anomaly);
+            let may_change = *anomaly == NOT_LINEARIZABLE
+                || property.measures_time && !property.never_hides(anomaly);
             self.is_ours() && lasting.contains(anomaly) && (forbids_all || !may_change)
         });
         forbidden
@@ -238,7 +232,7 @@ fn add(all: &mut Vec<Judged>, (finding, standing): Judged) {
     let is_alike = |it: &Finding| (it.verdict, &it.anomaly) == (finding.verdict, &finding.anomaly);
     if standing == Some(Standing::Proven) {
         all.retain(|(other, standing)| match standing {
-            Some(Standing::Doubted(_)) => names_all(&other.checker) && !is_alike(other),
+            Some(Standing::Doubted(_)) => other.property().names_all && !is_alike(other),
             _ => !is_alike(other),
         });
     }

@@ -1,6 +1,7 @@
 //! Decides what one violation means for its run.
 
-use tribunal_checkers::{Checker, FailureDetector, JOB_NEVER_ENDS, NoCrash};
+use tribunal_history::anomalies::JOB_NEVER_ENDS;
+use tribunal_history::properties::{FAILURE_DETECTOR, NO_CRASH, NOTHING_INVENTED, RECOVERY};
 use tribunal_history::{
     Claim, FaultFamily, Finding, Nanos, Phase, Promise, Record, RunState, Trial,
 };
@@ -8,8 +9,6 @@ use tribunal_history::{
 use super::allowance::{allowed_by, as_of};
 use super::behind::SetAside;
 use super::disturbances::Disturbances;
-use super::evidence::RECOVERY;
-use super::lasting::NOTHING_INVENTED;
 
 /// Shortest hold after which a program may rightly take its thread for stuck, and give up.
 const STUCK_MIN: Nanos = Nanos::from_secs(1);
@@ -156,7 +155,7 @@ pub const fn is_doubted_after_hold(promise: Promise) -> bool {
 /// Whether a hold of this length may cause the violation even if the claim covers pauses.
 fn hold_explains(length: Nanos, promise: Option<Promise>, violation: &Finding) -> bool {
     promise.is_some_and(is_doubted_after_hold)
-        || violation.checker == FailureDetector::new(length).name()
+        || violation.checker == FAILURE_DETECTOR
         || length >= STUCK_MIN
             && (is_lack_of_progress(promise, violation) || violation.anomaly == JOB_NEVER_ENDS)
 }
@@ -167,5 +166,5 @@ fn is_lack_of_progress(promise: Option<Promise>, violation: &Finding) -> bool {
     // Where reads may be stale, a change that is still on its way looks like a lost one.
     let is_eventual = matches!(promise, Some(AtLeastOnce | Convergent | NothingLost));
     let has_deadline = matches!(promise, Some(EndsWithin(_) | ListedWithin(_) | NonBlocking));
-    is_eventual || has_deadline || [RECOVERY, NoCrash.name()].contains(&violation.checker.as_str())
+    is_eventual || has_deadline || [RECOVERY, NO_CRASH].contains(&violation.checker.as_str())
 }

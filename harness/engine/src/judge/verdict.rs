@@ -1,7 +1,7 @@
 //! The one function that gives a verdict.
 
+use tribunal_history::properties::RIGHTS;
 use tribunal_history::{Check, Finding, GateKind, RunState, Trial, Verdict};
-use tribunal_systems::RIGHTS;
 
 /// Gives a run or a checked history the verdict that follows from its findings, gates and state.
 /// `at_least` is an earlier verdict that stands, such as that of a run that is checked again.

@@ -9,18 +9,15 @@ pub(crate) use steps::{remove_keys, steps};
 use std::collections::BTreeSet;
 
 use tribunal_checkers::{Budget, superseded};
+use tribunal_history::properties::{ISOLATION, LINEARIZABLE, NOTHING_INVENTED, Property};
 use tribunal_history::{
     Dropped, EventKind, Finding, Function, History, Nanos, Record, Value, ValueId, Verdict,
     with_thousands,
 };
 
-use super::lasting::{
-    LINEARIZABLE, NOTHING_INVENTED, is_of_nodes, keeps_its_name, measures_time, outlasts_cut,
-};
 use super::obligations::Obligations;
 use lists::Lists;
 
-const ISOLATION: &str = "isolation";
 /// Number of operations on registers that take as much memory as a transaction with its check.
 const TRANSACTION_WEIGHT: u64 = 4;
 /// Fraction of a window that always stays, so that a page shows what led to a violation.
@@ -82,7 +79,8 @@ impl Window {
         operations: u64,
         load: Nanos,
     ) -> Option<Window> {
-        let needs_no_more = |name| [checker, NOTHING_INVENTED].contains(&name) || is_of_nodes(name);
+        let needs_no_more =
+            |name| [checker, NOTHING_INVENTED].contains(&name) || Property::of(name).judges_nodes;
         let fits = obligations.names().all(needs_no_more)
             && obligations.names().any(|name| name == checker);
         let events = usize::try_from(operations.saturating_mul(2)).unwrap_or(usize::MAX);
@@ -133,7 +131,7 @@ impl Window {
         let sorted = self.obligations.check_part(part.as_ref().unwrap_or(record), budget);
         let is_alarm = |it: &&Finding| {
             it.verdict == Verdict::Invalid
-                && !measures_time(&it.checker)
+                && !it.property().measures_time
                 && self.is_certain(it, history)
         };
         let violation = sorted.findings.iter().find(is_alarm).and_then(|finding| {
@@ -156,17 +154,17 @@ impl Window {
 
     /// Whether a forbidden violation of a part is also one of the whole run.
     fn is_certain(&self, violation: &Finding, history: &History) -> bool {
-        let checker = violation.checker.as_str();
-        if checker == ISOLATION {
+        let property = violation.property();
+        if property.name == ISOLATION {
             let mut levels = self.obligations.claim.rungs.iter();
             let allows_none = levels.all(|it| it.allows.is_empty() && it.by_design.is_empty());
-            return allows_none && outlasts_cut(violation)
-                || keeps_its_name(checker, &violation.anomaly);
+            return allows_none && property.outlasts_cut(&violation.anomaly)
+                || property.never_hides(&violation.anomaly);
         }
         // Without the write of a value, a stale read looks like an invention, which a claim may
         // forbid although it allows stale reads.
-        is_of_nodes(checker)
-            || checker == LINEARIZABLE && !self.obligations.monitors().is_empty()
+        property.judges_nodes
+            || property.name == LINEARIZABLE && !self.obligations.monitors().is_empty()
             || Window::keys_in_doubt(history).is_empty()
     }
 
@@ -196,7 +194,7 @@ impl Window {
 
 /// Restates a finding about a history for the whole run, if the history lacks operations.
 pub(super) fn in_whole_run(mut finding: Finding, history: &History) -> Finding {
-    let Some(dropped) = history.dropped().filter(|_| !is_of_nodes(&finding.checker)) else {
+    let Some(dropped) = history.dropped().filter(|_| !finding.property().judges_nodes) else {
         return finding;
     };
     for operation in finding.witness.iter_mut().flat_map(|it| &mut it.operations) {

@@ -1,8 +1,9 @@
 //! Turns the assertions of the system into findings and coverage.
 
 use tribunal_cluster::assertions::{AssertionResults, Flaw};
+use tribunal_history::anomalies::FAILED_ASSERTION;
 use tribunal_history::assertions::{
-    ASSERTIONS_FILE, Assertion, AssertionCoverage, AssertionKind, Evaluation, FAILED_ASSERTION,
+    ASSERTIONS_FILE, Assertion, AssertionCoverage, AssertionKind, Evaluation,
 };
 use tribunal_history::{Cost, Finding, GateKind, Verdict};
 

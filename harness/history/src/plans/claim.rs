@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::assertions::{FAILED_ASSERTION, allowed_message, checker_of, identity};
+use crate::anomalies::FAILED_ASSERTION;
+use crate::assertions::{allowed_message, checker_of, identity};
 use crate::{FaultFamily, FaultLimit, FaultProfile, Promise};
 
 /// Promises of a system, each with the faults under which it holds. A run must keep the promise of

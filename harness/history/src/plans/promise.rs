@@ -83,7 +83,8 @@ fn promise_names() -> String {
 
 impl Promise {
     /// All promises without a time limit.
-    pub(crate) const NAMED: [Promise; 24] = [
+    #[doc(hidden)]
+    pub const NAMED: [Promise; 24] = [
         Promise::Linearizable,
         Promise::Sequential,
         Promise::Causal,

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::anomalies::Anomaly;
+use crate::properties::Property;
 use crate::{Nanos, Verdict, Witness};
 
 /// One result of a checker, with its reasons.
@@ -54,6 +56,18 @@ impl Finding {
     /// Returns true if the finding reports a bug in the checker itself.
     pub fn is_defect(&self) -> bool {
         self.anomaly == Finding::DEFECT
+    }
+
+    /// Facts about the property that was judged.
+    #[doc(hidden)]
+    pub fn property(&self) -> &'static Property {
+        Property::of(&self.checker)
+    }
+
+    /// Whether the violation can hide damage to the data.
+    #[doc(hidden)]
+    pub fn concerns_data(&self) -> bool {
+        self.property().concerns_data && Anomaly::of(&self.anomaly).concerns_data
     }
 }
 

@@ -4,8 +4,6 @@ use tribunal_history::{Check, Finding, Verdict};
 
 use super::missing_end::MissingEnd;
 
-/// Checkers that rely on complete polls, or on the last read of each process.
-const LAST_ANSWER_CHECKERS: [&str; 2] = ["log", "convergence"];
 /// Models of locks that belong to a process. If a process continues under another number, these
 /// models treat it as a process that does not have the lock.
 const PROCESS_LOCK_MODELS: [&str; 3] = ["mutex", "reentrant-mutex", "fenced-lock"];
@@ -83,7 +81,7 @@ impl Losses {
             Some("the history was changed since the run")
         } else if self.cut.is_some() && self.end.may_explain(found) {
             Some("the missing end of the history may explain it")
-        } else if self.opened > 0 && LAST_ANSWER_CHECKERS.contains(&found.checker.as_str()) {
+        } else if self.opened > 0 && found.property().needs_last_answers {
             Some("an answer that could not be used may explain it")
         } else if self.renamed > 0 && PROCESS_LOCK_MODELS.contains(&model) {
             Some(

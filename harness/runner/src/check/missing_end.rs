@@ -1,6 +1,7 @@
 //! Violations that the missing end of a history can explain.
 
-use tribunal_engine::outlasts_cut;
+use tribunal_history::anomalies::{FUTURE_READ, G1A, G1B, LOST_WRITE};
+use tribunal_history::properties::{ENDS_WITHIN, INVARIANTS, ISOLATION, LOG, LONG_FORK};
 use tribunal_history::{Event, Finding, Function, History, Value};
 
 /// Facts about a history that decide what its later operations could change.
@@ -30,13 +31,13 @@ impl MissingEnd {
     /// Whether the whole history may be legal although its beginning has this violation.
     pub(super) fn may_explain(self, violation: &Finding) -> bool {
         match (violation.checker.as_str(), violation.anomaly.as_str()) {
-            ("isolation", _) if self.hides_future => false,
-            ("isolation", anomaly) if self.has_predicates => {
-                !matches!(anomaly, "G1a" | "G1b" | "future-read")
+            (ISOLATION, _) if self.hides_future => false,
+            (ISOLATION, anomaly) if self.has_predicates => {
+                !matches!(anomaly, G1A | G1B | FUTURE_READ)
             }
-            ("log", "lost write") => self.has_consumers,
-            ("long-fork" | "ends-within" | "invariants", _) => false,
-            _ => !outlasts_cut(violation),
+            (LOG, LOST_WRITE) => self.has_consumers,
+            (LONG_FORK | ENDS_WITHIN | INVARIANTS, _) => false,
+            _ => !violation.property().outlasts_cut(&violation.anomaly),
         }
     }
 }

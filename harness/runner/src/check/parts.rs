@@ -5,6 +5,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use tribunal_checkers::{Budget, Isolation, Named, superseded};
 use tribunal_engine::Successes;
+use tribunal_history::properties::{ISOLATION, LINEARIZABLE};
 use tribunal_history::reading::{AfterPart, Part, PartJudge, Written};
 use tribunal_history::{
     Event, EventKind, Finding, History, Status, Value, ValueId, Verdict, with_thousands,
@@ -150,14 +151,14 @@ impl<'a> Parts<'a> {
         let has_keys = match model.checker.name() {
             _ if REGISTERS.contains(&model.named.name) => return Some(Droppable::Registers),
             _ if !self.judge.window.keys_finish => false,
-            "isolation" if history.events().iter().all(|event| event.key.is_nil()) => {
+            ISOLATION if history.events().iter().all(|event| event.key.is_nil()) => {
                 let begins_empty =
                     model.settings.initial.as_ref().is_none_or(|it| *it == Value::Nil);
                 return (model.named.name == "list-append" && begins_empty)
                     .then_some(Droppable::Lists);
             }
-            "isolation" => true,
-            name => name == "linearizable" && model.named.name != "versioned-store",
+            ISOLATION => true,
+            name => name == LINEARIZABLE && model.named.name != "versioned-store",
         };
         has_keys.then_some(Droppable::Keys)
     }
@@ -171,7 +172,7 @@ impl<'a> Parts<'a> {
         let may_have_keys = reading.may_have_keys();
         let model = judge.model_after(&subject, self.earlier.as_ref(), reading.dialect).ok()?;
         let history = &subject.record.history;
-        self.has_transactions = model.checker.name() == "isolation";
+        self.has_transactions = model.checker.name() == ISOLATION;
         let is_measured = self.has_transactions && self.check_size(history);
         let droppable =
             self.droppable_of(&model, history).filter(|_| is_whole && self.cut.is_none());

@@ -1,13 +1,14 @@
 //! The user's model and checker programs in a check. A stored run holds none, so flags name them.
 
 use tribunal_checkers::own_finding;
+use tribunal_history::properties::{LINEARIZABLE, OWN_CHECKER};
 use tribunal_history::{Finding, Verdict};
 use tribunal_systems::{Foreign, OwnProgram, System, WorkloadPrograms};
 
 use super::subject::Subject;
 use super::warnings::Warnings;
 use crate::failure::{Failure, usage};
-use crate::workload::judges::{CHECKER, Judges, MODEL};
+use crate::workload::judges::Judges;
 
 /// Values of `--model-program`, `--checker-program` and `--system`.
 #[derive(Default)]
@@ -63,9 +64,10 @@ impl Programs {
             );
             own_finding(checker, Verdict::Unknown, "", summary)
         };
-        let model = (needs_model && programs.model.is_none()).then(|| absent(MODEL, "model"));
+        let model =
+            (needs_model && programs.model.is_none()).then(|| absent(LINEARIZABLE, "model"));
         let lacks_checker = parts.checker && programs.checker.is_none();
-        let checker = lacks_checker.then(|| absent(CHECKER, "checker"));
+        let checker = lacks_checker.then(|| absent(OWN_CHECKER, "checker"));
         Ok((judges, model.into_iter().chain(checker).collect::<Vec<_>>()))
     }
 

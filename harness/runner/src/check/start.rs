@@ -2,6 +2,7 @@
 
 use tribunal_checkers::{Budget, Named, Settings};
 use tribunal_engine::{KeyEvents, counterexample_key};
+use tribunal_history::anomalies::GARBAGE_READ;
 use tribunal_history::{DetailKind, Finding, Record, Verdict};
 
 use super::guess::Alternative;
@@ -19,7 +20,7 @@ pub(super) fn other_start(
     budget: &Budget<'_>,
 ) -> Option<Alternative> {
     // The search costs as much as the check, and only such a read can show an initial value.
-    if named.name == "rw-register" && !found.iter().any(|it| it.anomaly == "garbage-read") {
+    if named.name == "rw-register" && !found.iter().any(|it| it.anomaly == GARBAGE_READ) {
         return None;
     }
     if let Some((start, verdict)) = named.possible_start(record, settings, budget) {

@@ -5,6 +5,7 @@
 
 use std::sync::atomic::AtomicU32;
 
+use tribunal_history::properties::INVARIANTS;
 use tribunal_history::{BugSet, Status};
 
 use crate::plan::PreparedTest;
@@ -15,8 +16,6 @@ const SEEDS: u64 = 40;
 /// Number of these with which the bug must show it. Without an effect of the bug, that happens in
 /// less than one of a thousand comparisons.
 const SHOWN_MIN: u64 = 10;
-
-const INVARIANTS: &str = "invariants";
 
 /// The summary of a failed run as an ordinary system would get it, if its planted bugs are not to
 /// blame.

@@ -1,12 +1,11 @@
 //! One known finding, and the violations that it covers.
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::anomalies::UNASKED_EXIT;
+use tribunal_history::properties::NO_CRASH;
 use tribunal_reports::known::{Damage, Persistence, Sighting, Signature};
 
 use super::message;
-
-pub(crate) const NO_CRASH: &str = "no-crash";
-pub(crate) const EXIT: &str = "unasked exit";
 
 /// A table `[[finding]]`; `docs/known-findings.md` explains the keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,7 +36,7 @@ pub struct KnownEntry {
 impl KnownEntry {
     pub(crate) fn covers(&self, seen: &Signature) -> bool {
         // A crash leaves only its fatal line if the harness was about to end the node anyway.
-        let is_crash = self.property == NO_CRASH && self.anomaly == EXIT;
+        let is_crash = self.property == NO_CRASH && self.anomaly == UNASKED_EXIT;
         let says = |pattern: &String| {
             seen.message.as_ref().is_some_and(|it| message::matches(pattern, it))
         };

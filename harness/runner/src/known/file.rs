@@ -4,8 +4,9 @@ use std::path::Path;
 
 use serde::{Deserialize, Deserializer};
 use toml::Spanned;
+use tribunal_history::properties::NO_CRASH;
 
-use super::{BYTES_MAX, KnownEntry, KnownFindings, NO_CRASH};
+use super::{BYTES_MAX, KnownEntry, KnownFindings};
 use crate::failure::{Failure, at_line, usage};
 
 const HEADING: &str = "# Violations that fail no run; see `tribunal help known-findings`.\n";

@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use serde_json::json;
 use tribunal_engine::RunFolder;
+use tribunal_history::properties::INVARIANTS;
 use tribunal_history::{Nanos, RunLine, Status};
 
 use super::Replayed;
@@ -278,7 +279,7 @@ impl RunningReplay<'_> {
         for words in &self.left_out {
             lines.push(format!("  left out: {words}"));
         }
-        if self.recorded_failures.iter().any(|failing| failing.checker == "invariants") {
+        if self.recorded_failures.iter().any(|failing| failing.checker == INVARIANTS) {
             lines.push(
                 "  the run violated an invariant, which only the simulator checks: here it is visible \
                  only in the results of clients".into(),

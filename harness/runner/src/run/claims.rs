@@ -3,16 +3,15 @@
 use std::collections::BTreeSet;
 
 use tribunal_checkers::{CHECKERS, Checker, judge_of};
-use tribunal_cluster::commands::FAILED_CHECK;
-use tribunal_engine::{PROGRESS, RECOVERY};
-use tribunal_history::assertions::{FAILED_ASSERTION, allowed_message};
+use tribunal_history::anomalies::{FAILED_ASSERTION, FAILED_CHECK, FAILED_COMMAND, PROGRESS};
+use tribunal_history::assertions::allowed_message;
+use tribunal_history::properties::RECOVERY;
 use tribunal_history::{Claim, Object, Promise};
 use tribunal_reports::clean;
 use tribunal_workloads::Workload;
 
 use crate::plan::PreparedTest;
 use crate::suggest;
-use crate::workload::command_checker::FAILED_COMMAND;
 
 /// Largest number of characters of a name in a warning.
 const NAME_MAX: usize = 80;

@@ -13,13 +13,14 @@ pub use add::{Addition, add_known};
 pub(crate) use comparison::Comparer;
 pub(crate) use crash_message::CrashMessage;
 
-use tribunal_engine::{PROGRESS, RunFolder, give_verdict, leave_gates_to_batch};
+use tribunal_engine::{RunFolder, give_verdict, leave_gates_to_batch};
+use tribunal_history::anomalies::{PROGRESS, UNASKED_EXIT};
+use tribunal_history::properties::NO_CRASH;
 use tribunal_history::{Check, ExpectedViolation, GateKind, Phase, Status, Trial, Verdict};
 use tribunal_reports::known::{Sighting, Signature, is_known};
 
 use super::FinishedRun;
 use crate::context::Context;
-use crate::known::{EXIT, NO_CRASH};
 use crate::plan::PreparedTest;
 
 /// Gate that fails if known violations may hide others.
@@ -44,9 +45,12 @@ pub(super) fn go_past_known(prepared: &mut PreparedTest) {
     }
     prepared.stop_on_violation = false;
     // Where crashes are allowed, only the missing recovery shows a node that stays down.
-    prepared.fitting.spares_crashed =
-        prepared.context.known.of_system(&prepared.plan.system).any(|it| it.anomaly == EXIT)
-            && !prepared.claim().rungs.iter().any(|level| level.permits(NO_CRASH, EXIT));
+    prepared.fitting.spares_crashed = prepared
+        .context
+        .known
+        .of_system(&prepared.plan.system)
+        .any(|it| it.anomaly == UNASKED_EXIT)
+        && !prepared.claim().rungs.iter().any(|level| level.permits(NO_CRASH, UNASKED_EXIT));
 }
 
 /// The run as if its claim allowed its violations; `None` unless it has some, and all are known.

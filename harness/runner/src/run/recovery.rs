@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::{PROGRESS, RECOVERY, RunOutput};
+use tribunal_engine::RunOutput;
+use tribunal_history::anomalies::PROGRESS;
+use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
     Call, Check, Cost, FaultFamily, FaultRecord, Finding, GateKind, Injection, Nanos, NodeEvent,
     NodeId, NodeState, Phase, Plan, Verdict,

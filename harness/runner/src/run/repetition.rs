@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 
 use tribunal_checkers::{Budget, Checker, NoCrash};
-use tribunal_engine::{RECOVERY, RunFolder, give_verdict, set_expected_apart};
+use tribunal_engine::{RunFolder, give_verdict, set_expected_apart};
+use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
     Check, Finding, GateKind, Nanos, Phase, Record, RunState, Status, Trial, Verdict,
 };

@@ -6,7 +6,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicU32;
 
 use tribunal_engine::leave_gates_to_batch;
-use tribunal_history::assertions::FAILED_ASSERTION;
+use tribunal_history::anomalies::FAILED_ASSERTION;
+use tribunal_history::properties::CONVERGES;
 use tribunal_history::{
     Check, CoverageMark, EventKind, FaultRecord, Finding, Nanos, PartitionTotals, Phase, PhaseSpan,
     Record, RunState, Seed, Status, Trial, Verdict,
@@ -129,7 +130,7 @@ pub(crate) fn summarize(mut trial: Trial, record: &Record) -> SimSummary {
     let is_end = |kind| matches!(kind, EventKind::Ok | EventKind::Fail | EventKind::Info);
     let events = record.history.events();
     let agreed =
-        trial.findings.iter().find(|it| it.checker == "converges" && it.verdict == Verdict::Valid);
+        trial.findings.iter().find(|it| it.checker == CONVERGES && it.verdict == Verdict::Valid);
     let load = trial.phases.iter().find(|span| span.phase == Phase::Load);
     let converged = agreed.and_then(|it| Some(it.at?.since(load?.ended?)));
     let shared_gates: Vec<_> = trial.gates.iter().filter(|gate| gate.shared).cloned().collect();

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use tribunal_checkers::{Budget, Checker, own_finding, own_witness};
+use tribunal_history::properties::OWN_CHECKER;
 use tribunal_history::{Call, Completion, Finding, History, Record, Value, Verdict};
 use tribunal_reports::clean;
 use tribunal_systems::{OwnProgram, RunningProgram};
 
 use super::json_form::{JsonForm, list, optional_list};
-use super::judges::{CHECKER, TEXT_CHARS_MAX, broken, stopped};
+use super::judges::{TEXT_CHARS_MAX, broken, stopped};
 
 /// Maximum number of different anomalies.
 const ANOMALIES_MAX: usize = 100;
@@ -18,7 +19,7 @@ pub(super) struct CheckerProgram(pub OwnProgram, pub JsonForm);
 
 impl Checker for CheckerProgram {
     fn name(&self) -> &'static str {
-        CHECKER
+        OWN_CHECKER
     }
 
     fn check(&self, record: &Record, budget: &Budget) -> Vec<Finding> {
@@ -27,8 +28,8 @@ impl Checker for CheckerProgram {
         });
         match found {
             Ok(found) => found,
-            Err(_) if (budget.stop)() => stopped(CHECKER, &self.0),
-            Err(failure) => broken(CHECKER, failure),
+            Err(_) if (budget.stop)() => stopped(OWN_CHECKER, &self.0),
+            Err(failure) => broken(OWN_CHECKER, failure),
         }
     }
 }
@@ -107,7 +108,7 @@ fn findings(
     }
     if kept.is_empty() {
         let summary = "the checker program found nothing".to_owned();
-        kept.push((own_finding(CHECKER, Verdict::Valid, "", summary), 0));
+        kept.push((own_finding(OWN_CHECKER, Verdict::Valid, "", summary), 0));
     }
     let counted = |(mut finding, more): (Finding, usize)| {
         finding.details.extend((more > 0).then(|| format!("and {more} more of this kind")));
@@ -130,7 +131,9 @@ fn finding(
     let summary = text("summary")?;
     match json.field("verdict").map(Value::as_text) {
         None | Some(Some("invalid")) => {}
-        Some(Some("unknown")) => return Ok(own_finding(CHECKER, Verdict::Unknown, "", summary)),
+        Some(Some("unknown")) => {
+            return Ok(own_finding(OWN_CHECKER, Verdict::Unknown, "", summary));
+        }
         Some(_) => return Err("`verdict` is \"invalid\" or \"unknown\"".into()),
     }
     let place = |index: &Value| {
@@ -143,6 +146,6 @@ fn finding(
     Ok(Finding {
         at: shown.iter().map(|call| call.completed_at.unwrap_or(call.invoked_at)).max(),
         witness: (!shown.is_empty()).then(|| own_witness(history, &shown, &summary)),
-        ..own_finding(CHECKER, Verdict::Invalid, &text("anomaly")?, summary)
+        ..own_finding(OWN_CHECKER, Verdict::Invalid, &text("anomaly")?, summary)
     })
 }

@@ -3,15 +3,13 @@
 use std::collections::BTreeMap;
 
 use tribunal_checkers::{Budget, Checker, own_finding};
+use tribunal_history::anomalies::FAILED_COMMAND;
+use tribunal_history::properties::COMMANDS;
 use tribunal_history::{Call, Finding, History, Record, Verdict};
 use tribunal_reports::clean;
 use tribunal_systems::ReportedViolation;
 
 use super::judges::TEXT_CHARS_MAX;
-
-/// Anomaly that a command of the load reports.
-pub(crate) const FAILED_COMMAND: &str = "failed command";
-const NAME: &str = "commands";
 
 /// Checker that reports the first violation of each command, and says what it has not checked.
 #[derive(Clone)]
@@ -30,7 +28,7 @@ struct Tally {
 
 impl Checker for CommandChecker {
     fn name(&self) -> &'static str {
-        NAME
+        COMMANDS
     }
 
     fn check(&self, record: &Record, _budget: &Budget) -> Vec<Finding> {
@@ -59,7 +57,7 @@ impl Checker for CommandChecker {
             format!("no history was checked, only exit statuses{}", String::from_iter(counts));
         let has_evidence = !tallies.is_empty() && tallies.values().all(|it| it.passed > 0);
         let verdict = if has_evidence { Verdict::Valid } else { Verdict::Unknown };
-        findings.push(own_finding(NAME, verdict, "", summary));
+        findings.push(own_finding(COMMANDS, verdict, "", summary));
         findings
     }
 }

@@ -13,9 +13,6 @@ use super::command_checker::CommandChecker;
 use super::json_form::JsonForm;
 use super::model_program::ModelProgram;
 
-/// Names in the findings of a model and of a checker program.
-pub(crate) const MODEL: &str = "linearizable";
-pub(crate) const CHECKER: &str = "own-checker";
 /// Maximum number of characters of a program's text in a finding.
 pub(super) const TEXT_CHARS_MAX: usize = 300;
 

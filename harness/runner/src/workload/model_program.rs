@@ -6,12 +6,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tribunal_checkers::{Budget, Checker, Next, OwnLinearizable, OwnModel};
+use tribunal_history::anomalies::NOT_LINEARIZABLE;
+use tribunal_history::properties::LINEARIZABLE;
 use tribunal_history::{Finding, Record, Value};
 use tribunal_reports::clean;
 use tribunal_systems::{OwnProgram, RunningProgram};
 
 use super::json_form::{JsonForm, list, optional_list};
-use super::judges::{MODEL, TEXT_CHARS_MAX, broken, stopped};
+use super::judges::{TEXT_CHARS_MAX, broken, stopped};
 
 /// Time between two looks at the budget.
 const STOP_INTERVAL: Duration = Duration::from_millis(50);
@@ -23,24 +25,24 @@ pub(super) struct ModelProgram(pub OwnProgram, pub JsonForm);
 
 impl Checker for ModelProgram {
     fn name(&self) -> &'static str {
-        MODEL
+        LINEARIZABLE
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        vec!["not linearizable"]
+        vec![NOT_LINEARIZABLE]
     }
 
     fn check(&self, record: &Record, budget: &Budget) -> Vec<Finding> {
         let model = match self.start(budget) {
             Ok(model) => Arc::new(model),
-            Err(_) if (budget.stop)() => return stopped(MODEL, &self.0),
-            Err(failure) => return broken(MODEL, failure),
+            Err(_) if (budget.stop)() => return stopped(LINEARIZABLE, &self.0),
+            Err(failure) => return broken(LINEARIZABLE, failure),
         };
         let found = search(&model, record, budget);
         match found.iter().find(|finding| finding.anomaly == Finding::BROKEN) {
             None => found,
-            Some(_) if model.is_stopped.load(Ordering::Relaxed) => stopped(MODEL, &self.0),
-            Some(finding) => broken(MODEL, model.program().blame(&finding.summary)),
+            Some(_) if model.is_stopped.load(Ordering::Relaxed) => stopped(LINEARIZABLE, &self.0),
+            Some(finding) => broken(LINEARIZABLE, model.program().blame(&finding.summary)),
         }
     }
 }

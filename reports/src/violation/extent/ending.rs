@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_history::properties::BANK;
 use tribunal_history::{Call, Finding, Function, History, Trial};
 
-use super::{Calls, Course, Extent, answers, elements, forbids_staleness};
+use super::{Calls, Course, Extent, answers, elements};
 use crate::known::Damage;
 
 /// State in which a run has left the data.
@@ -24,7 +25,7 @@ impl Ending {
         }
         let calls = Calls::of_any_size(trial, history);
         let lasts = |it: Option<Extent>| it.is_some_and(|it| it.course == Course::Lasting);
-        let is_outdated = forbids_staleness(violation) && lasts(answers::stale(&calls));
+        let is_outdated = violation.property().forbids_staleness && lasts(answers::stale(&calls));
         let courses = [
             (Damage::Missing, elements::unexplained_loss(&calls)),
             (Damage::Duplicated, elements::duplicated(&calls).map(|it| it.course)),
@@ -33,7 +34,7 @@ impl Ending {
         Ending {
             damage: courses.iter().filter(|it| it.1.is_some()).map(|it| it.0).collect(),
             is_wrong: courses.iter().any(|it| it.1 == Some(Course::Lasting))
-                || violation.checker == "bank" && lasts(answers::wrong_totals(&calls)),
+                || violation.checker == BANK && lasts(answers::wrong_totals(&calls)),
         }
     }
 
@@ -42,8 +43,8 @@ impl Ending {
         let calls = Calls::of_any_size(trial, history);
         let wrong = match violation.checker.as_str() {
             _ if history.has_own_object() => None,
-            "bank" => answers::wrong_totals(&calls),
-            _ if forbids_staleness(violation) => answers::stale(&calls),
+            BANK => answers::wrong_totals(&calls),
+            _ if violation.property().forbids_staleness => answers::stale(&calls),
             _ => None,
         };
         wrong.is_some_and(|it| it.course == Course::NotKnown)

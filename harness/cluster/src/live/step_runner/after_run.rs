@@ -3,13 +3,11 @@
 use std::sync::{Arc, PoisonError};
 
 use tokio::sync::mpsc;
+use tribunal_history::anomalies::FAILED_CHECK;
 use tribunal_history::{Cost, Finding, NodeId, NodeState, Verdict};
 
 use super::{StepRunner, SteppedCluster};
 use crate::commands::{CommandEnd, Moment, Step, TestPhase};
-
-/// Anomaly that a check reports.
-pub const FAILED_CHECK: &str = "failed check";
 
 /// Texts that Python, Go, Rust and Java print at a crash. A script around such a program may turn
 /// its exit status into that of a violation.

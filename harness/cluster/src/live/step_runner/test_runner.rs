@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
+use tribunal_history::anomalies::FAILED_CHECK;
 use tribunal_history::{Finding, NodeId, NodeState, Verdict};
 
 use super::after_run::{finding_of, of_stand_in};
-use super::{FAILED_CHECK, StepResult, StepRunner, SteppedCluster, failure};
+use super::{StepResult, StepRunner, SteppedCluster, failure};
 use crate::DriverEvent;
 use crate::commands::{CommandEnd, TestCommand, TestPhase, TestResult};
 use crate::live::machine::Order;

@@ -1,6 +1,7 @@
 //! Judges a copy of the record so far, at growing intervals.
 
 use tribunal_checkers::{Alarm, Budget, Checker};
+use tribunal_history::properties::Property;
 use tribunal_history::{
     ClaimLevel, Event, FaultRecord, Finding, Nanos, NodeEvent, NodeState, Promise, Record, Value,
     ValueId, Verdict,
@@ -8,7 +9,7 @@ use tribunal_history::{
 
 use super::Obligations;
 use crate::judge::allowance::{Allowance, allowed_by, permits};
-use crate::judge::lasting::{is_of_nodes, is_settled, keeps_its_name, lasting_anomalies};
+use crate::judge::lasting::{is_settled, lasting_anomalies};
 
 /// Shortest time between two judgements.
 const INTERVAL_MIN: Nanos = Nanos::from_secs(1);
@@ -56,8 +57,8 @@ impl PrefixJudge {
             let forbids_all = checker.anomalies().into_iter().all(forbids);
             let mut anomalies = lasting_anomalies(&**checker, has_unique_values);
             anomalies.retain(|it| {
-                (promise.is_some() || is_of_nodes(name))
-                    && (forbids_all || forbids(it) && keeps_its_name(name, it))
+                (promise.is_some() || Property::of(name).judges_nodes)
+                    && (forbids_all || forbids(it) && Property::of(name).never_hides(it))
             });
             let is_binding = obligations.is_binding(promise, &**checker);
             Scope { anomalies, has_monitor: is_binding && checker.monitor().is_some() }

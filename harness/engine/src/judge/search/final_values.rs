@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use tribunal_checkers::{Budget, Checker};
+use tribunal_history::anomalies::{LOST_WRITE, STALE_READ};
 use tribunal_history::{Call, Finding, History, Nanos, NodeId, Record, ValueId, Verdict};
 
 use super::excerpt::{Excerpt, only_reads};
-use super::{LOST_WRITE, STALE_READ};
 
 /// Age from which an outdated final read is more than the usual delay of a replica.
 const LASTING_AGE: Nanos = Nanos::from_secs(1);

@@ -8,20 +8,22 @@ use std::cell::Cell;
 use std::ops::ControlFlow;
 
 use tribunal_checkers::Budget;
+use tribunal_history::anomalies::{
+    Anomaly, COUNT_TOO_HIGH, COUNT_TOO_LOW, DUPLICATE_APPEND, LOST_ELEMENT, LOST_WRITE,
+    NOT_LINEARIZABLE, REMOVED_ELEMENT, STALE_READ, VALUE_FROM_NOWHERE,
+};
+use tribunal_history::properties::{LINEARIZABLE, NOTHING_INVENTED, Property, SearchMethod};
 use tribunal_history::{Amendment, Call, Finding, Function, NodeEvent, NodeState, Record, Verdict};
 
 use super::excerpt::{Excerpt, only_reads};
-use super::{LOST_WRITE, STALE_READ, Search, UNNAMED, judges_cells};
-use crate::judge::lasting::{LINEARIZABLE, NOTHING_INVENTED, SearchMethod, names_all};
+use super::{Search, judges_cells};
 
 /// Largest number of events and states in the checks after answers were taken back.
 const WORK_MAX: u64 = 2_000_000;
 /// Largest number of states in one such check behind a known finding, which each run repeats.
 const KNOWN_STATES_MAX: u64 = 200_000;
-/// Names that checkers give to a value which no operation wrote.
-const INVENTIONS: [&str; 3] = ["value from nowhere", "element from nowhere", "unexpected element"];
 /// Names that an invented value of a counter can get.
-const WRONG_COUNTS: [&str; 2] = ["count too low", "count too high"];
+const WRONG_COUNTS: [&str; 2] = [COUNT_TOO_LOW, COUNT_TOO_HIGH];
 
 /// Result of a search.
 pub(super) enum Hidden {
@@ -70,8 +72,8 @@ impl<'a> HiddenSearch<'a> {
         let has = |function| record.history.events().iter().any(|it| it.function == function);
         let has_appends = has(Function::Append);
         wanted.retain(|anomaly| match *anomaly {
-            "duplicate append" => has_appends,
-            "removed element" => has(Function::Remove),
+            DUPLICATE_APPEND => has_appends,
+            REMOVED_ELEMENT => has(Function::Remove),
             _ => true,
         });
         let ignores_staleness = judges_cells(search.checker) && !wanted.contains(&STALE_READ);
@@ -91,7 +93,7 @@ impl<'a> HiddenSearch<'a> {
                     Hidden::Violation(finding)
                 }
                 Verdict::Invalid => {
-                    hides = !names_all(name) && !self.wanted.is_empty();
+                    hides = !Property::of(name).names_all && !self.wanted.is_empty();
                     Hidden::Nothing
                 }
             });
@@ -105,7 +107,7 @@ impl<'a> HiddenSearch<'a> {
         if let Some(found) = checker.check_for(&self.wanted, self.record, budget) {
             return self.first_wanted(found);
         }
-        match SearchMethod::of(checker.name()) {
+        match Property::of(checker.name()).search {
             _ if !self.search.is_ours() => Hidden::NotJudged,
             Some(SearchMethod::OtherNodes) => self.of_other_nodes(),
             Some(SearchMethod::EachKey) => self.in_each_key(),
@@ -125,8 +127,8 @@ impl<'a> HiddenSearch<'a> {
     /// violations.
     pub(super) fn invention(&self) -> Option<Finding> {
         let of_counter = WRONG_COUNTS.iter().all(|it| self.wanted.contains(it));
-        let named = self.wanted.iter().find(|it| INVENTIONS.contains(it));
-        let anomaly = named.or(of_counter.then_some(&INVENTIONS[0]))?;
+        let named = self.wanted.iter().find(|it| Anomaly::of(it).is_invention);
+        let anomaly = named.or(of_counter.then_some(&VALUE_FROM_NOWHERE))?;
         let applies = self.search.is_ours() && self.search.checker.name() != NOTHING_INVENTED;
         let found =
             self.search.inventions.filter(|_| applies)?.check(self.record, self.search.budget);
@@ -137,7 +139,7 @@ impl<'a> HiddenSearch<'a> {
 
     /// Wanted anomalies that [`HiddenSearch::invention`] does not find.
     pub(super) fn left_to_the_search(&self) -> Vec<&'static str> {
-        let is_left = |it: &&str| self.search.inventions.is_none() || !INVENTIONS.contains(it);
+        let is_left = |it: &&str| self.search.inventions.is_none() || !Anomaly::of(it).is_invention;
         self.wanted.iter().copied().filter(is_left).collect()
     }
 
@@ -150,7 +152,7 @@ impl<'a> HiddenSearch<'a> {
     fn may_be_stale(&self, violation: &Finding) -> bool {
         self.ignores_staleness
             && (violation.anomaly == LOST_WRITE
-                || violation.anomaly == UNNAMED && !self.has_appends)
+                || violation.anomaly == NOT_LINEARIZABLE && !self.has_appends)
     }
 
     /// An *unknown* counts if it has another cause than too few operations, or no final reads.
@@ -235,7 +237,7 @@ impl<'a> HiddenSearch<'a> {
                 );
             }
             // What remains of an unwanted violation may lack the operations that gave it its name.
-            let is_remainder = is_amended && found.anomaly == UNNAMED;
+            let is_remainder = is_amended && found.anomaly == NOT_LINEARIZABLE;
             if self.is_wanted(&found) && !is_remainder && !(has_read && self.may_be_stale(&found)) {
                 return Hidden::Violation(found);
             }
@@ -244,7 +246,7 @@ impl<'a> HiddenSearch<'a> {
             let blamed = calls.iter().max_by_key(|it| (it.completed_at == found.at, it.completed));
             let Some(blamed) = blamed.filter(|_| self.work_left.get() > 0) else { break };
             // The read that lacks an element may be the only one, and have other anomalies too.
-            let forgives_losses = checker.name() != LINEARIZABLE && found.anomaly == "lost element";
+            let forgives_losses = checker.name() != LINEARIZABLE && found.anomaly == LOST_ELEMENT;
             let is_addition =
                 |call: &Call| matches!(call.function, Function::Add | Function::Enqueue);
             let forgives_losses = forgives_losses && calls.iter().any(is_addition);

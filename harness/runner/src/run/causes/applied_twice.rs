@@ -2,6 +2,7 @@
 
 use tribunal_checkers::Checker;
 use tribunal_engine::{KeyEvents, counterexample_key};
+use tribunal_history::anomalies::COUNT_TOO_HIGH;
 use tribunal_history::{
     Call, Completion, DetailKind, Event, EventKind, Finding, Function, History, ProcessId, Record,
     Trial, Verdict, Witness,
@@ -49,7 +50,7 @@ fn explanation(finding: &Finding, history: &History, checker: &dyn Checker) -> O
     let first = lengths.partition_point(|end| judge(&events[..*end]) != Some(Verdict::Invalid));
     let events = &events[..*lengths.get(first)?];
     let calls = of_key.record_with(events)?.history.calls();
-    let is_count = finding.anomaly == "count too high";
+    let is_count = finding.anomaly == COUNT_TOO_HIGH;
     let repeated = candidates(calls)
         .find(|call| judge(&with_copies(events, call, is_count)) == Some(Verdict::Valid))?;
     let is_it = |it: &tribunal_history::WitnessOperation| {

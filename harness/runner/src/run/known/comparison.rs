@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::Budget;
-use tribunal_engine::{
-    Circumstances, Obligations, PROGRESS, RunFolder, SetAside, doubt_after_loss,
-};
-use tribunal_history::assertions::FAILED_ASSERTION;
+use tribunal_engine::{Circumstances, Obligations, RunFolder, SetAside, doubt_after_loss};
+use tribunal_history::anomalies::{FAILED_ASSERTION, PROGRESS, UNASKED_EXIT};
+use tribunal_history::properties::NO_CRASH;
 use tribunal_history::{Finding, GateKind, Nanos, Record, Trial, Verdict};
 use tribunal_reports::first_violation;
 use tribunal_reports::known::{
@@ -14,8 +13,8 @@ use tribunal_reports::known::{
 };
 
 use super::survivors::judge_by_survivors;
-use super::violation::{Violation, faults_until, is_about_data, shown};
-use crate::known::{EXIT, KnownEntry, KnownFindings, NO_CRASH, message};
+use super::violation::{Violation, faults_until, shown};
+use crate::known::{KnownEntry, KnownFindings, message};
 
 /// Largest number of searches of one checker. Each sets a further anomaly aside.
 pub(super) const SEARCHES_MAX: usize = 32;
@@ -83,7 +82,7 @@ impl Comparer<'_> {
             own.signature.course = lasting.or(own.signature.course);
             knows_end &=
                 end != Verdict::Unknown || own.signature.course == Some(Persistence::Lasting);
-            knows_end &= !is_about_data(&own.finding) || Ending::is_measurable(history);
+            knows_end &= !own.finding.concerns_data() || Ending::is_measurable(history);
         }
         let (mut searched, mut is_complete) = (Vec::new(), false);
         for _ in 0..SEARCHES_MAX {
@@ -168,7 +167,7 @@ impl Comparer<'_> {
         if violations.iter().any(|it| is_new(&it)) {
             return;
         }
-        if violations.iter().any(|it| it.signature.anomaly == EXIT) {
+        if violations.iter().any(|it| it.signature.anomaly == UNASKED_EXIT) {
             judge_by_survivors(trial, self.record);
         }
         for property in unsearched {
@@ -178,7 +177,7 @@ impl Comparer<'_> {
         }
         let may_last = |it: &Violation| {
             known.covering(&it.signature).all(|it| it.course != Some(Persistence::Lasting))
-                && is_about_data(&it.finding)
+                && it.finding.concerns_data()
                 && self.has_open_end(trial, &it.finding)
         };
         if violations.iter().any(may_last) {
@@ -198,7 +197,7 @@ impl Comparer<'_> {
 fn put_new_first(trial: &mut Trial, violations: &[Violation], known: &KnownFindings) {
     let looks_known = |finding: &Finding| {
         let mut own = violations.iter().filter(|it| it.finding == *finding);
-        is_about_data(finding) && own.any(|it| known.resembling(&it.signature).next().is_some())
+        finding.concerns_data() && own.any(|it| known.resembling(&it.signature).next().is_some())
     };
     trial.findings.sort_by_cached_key(|it| (is_known(it), looks_known(it)));
     if first_violation(trial).is_some_and(|it| !is_known(it) && looks_known(it)) {

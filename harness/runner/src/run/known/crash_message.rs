@@ -1,10 +1,11 @@
 //! Tells the crashes of two runs apart, as known findings do. The checker has one name for all.
 
 use tribunal_engine::RunFolder;
+use tribunal_history::properties::NO_CRASH;
 use tribunal_history::{Record, Trial};
 
 use super::crashes::crashes;
-use crate::known::{KnownFindings, NO_CRASH, message};
+use crate::known::{KnownFindings, message};
 
 /// Message of a crash without its numbers.
 pub(crate) struct CrashMessage(String);

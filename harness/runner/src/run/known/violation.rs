@@ -1,15 +1,13 @@
 //! A violation with its signature.
 
-use tribunal_cluster::commands::FAILED_CHECK;
-use tribunal_engine::{PROGRESS, RunFolder};
-use tribunal_history::assertions::FAILED_ASSERTION;
+use tribunal_engine::RunFolder;
+use tribunal_history::anomalies::PROGRESS;
+use tribunal_history::properties::NO_CRASH;
 use tribunal_history::{Finding, Injection, Nanos, Record, Trial};
 use tribunal_reports::known::{Ending, Persistence, Signature};
 use tribunal_reports::{Course, extent};
 
 use super::crashes::crashes;
-use crate::known::NO_CRASH;
-use crate::workload::command_checker::FAILED_COMMAND;
 
 pub(super) struct Violation {
     pub(super) finding: Finding,
@@ -18,7 +16,7 @@ pub(super) struct Violation {
 
 impl Violation {
     pub(super) fn new(trial: &Trial, record: &Record, finding: Finding) -> Violation {
-        let ending = match is_about_data(&finding) {
+        let ending = match finding.concerns_data() {
             true => Ending::of(trial, &record.history, &finding),
             false => Ending::default(),
         };
@@ -34,13 +32,6 @@ impl Violation {
         };
         Violation { finding, signature }
     }
-}
-
-/// Whether the checker judges operations, so that its violation can hide damage to the data.
-pub(super) fn is_about_data(finding: &Finding) -> bool {
-    ![NO_CRASH, "one-leader", "invariants"].contains(&finding.checker.as_str())
-        && ![PROGRESS, FAILED_ASSERTION, FAILED_CHECK, FAILED_COMMAND]
-            .contains(&finding.anomaly.as_str())
 }
 
 /// The violations among the findings of a run, with each crash by itself.

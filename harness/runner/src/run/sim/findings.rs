@@ -1,6 +1,8 @@
 //! Findings of the simulator itself: violated invariants, and missing progress.
 
-use tribunal_engine::{PROGRESS, RunSummary};
+use tribunal_engine::RunSummary;
+use tribunal_history::anomalies::PROGRESS;
+use tribunal_history::properties::INVARIANTS;
 use tribunal_history::{Cost, Finding, Nanos, NodeEvent, NodeId, Note, Record, Verdict};
 use tribunal_nodes::Config;
 use tribunal_sim::{Conditions, Violation};
@@ -11,7 +13,7 @@ use crate::plan::{PreparedTest, progress_bound};
 pub(super) fn finding(violation: &Violation) -> Finding {
     let Violation { invariant, node, time, event, text } = violation;
     Finding {
-        checker: "invariants".to_owned(),
+        checker: INVARIANTS.to_owned(),
         verdict: Verdict::Invalid,
         anomaly: invariant.as_str().to_owned(),
         subject: node.to_string(),
@@ -50,7 +52,7 @@ pub(super) fn progress(
     let events = &record.node_events;
     let details = summary.unserved.iter().map(|node| last_state(*node, events));
     Some(Finding {
-        checker: "invariants".to_owned(),
+        checker: INVARIANTS.to_owned(),
         verdict: Verdict::Invalid,
         anomaly: PROGRESS.to_owned(),
         subject: nodes.join(", "),

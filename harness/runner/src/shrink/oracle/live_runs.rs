@@ -1,6 +1,7 @@
 //! Oracle that runs candidates on a live cluster, or in virtual worlds.
 
 use tribunal_engine::RunFolder;
+use tribunal_history::properties::LINEARIZABLE;
 use tribunal_history::{Nanos, Record, RunPlan, Status, Trial, Verdict};
 use tribunal_reports::known::{Sighting, is_known};
 use tribunal_reports::{Course, extent};
@@ -57,7 +58,7 @@ pub(in crate::shrink) fn failure_in(
     let is_live = trial.plan.cluster != VIRTUAL;
     let is_same = |kind: &FailureKind| {
         (kind.is_expected, &kind.checker) == (target.is_expected, &target.checker)
-            && (kind.anomaly == target.anomaly || is_live && kind.checker == "linearizable")
+            && (kind.anomaly == target.anomaly || is_live && kind.checker == LINEARIZABLE)
     };
     let kinds = failure_kinds(trial).into_iter().chain(expected_failure_kinds(trial));
     let same = trial.violations().zip(kinds).filter(|(it, kind)| is_same(kind) && !is_known(it));
