@@ -5,5 +5,4 @@ pub(crate) mod partitions;
 pub(crate) mod run_figures;
 pub(crate) mod run_line;
 pub(crate) mod series;
-pub(crate) mod stale_reads;
 pub(crate) mod statistics;

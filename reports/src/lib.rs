@@ -66,8 +66,6 @@ pub use style::Style;
 pub use text::clean;
 pub use url::file_url;
 pub use violation::cause::first_violation;
-#[doc(hidden)]
-pub use violation::extent::{Course, Extent, extent};
 pub use violation::lost_message::LostMessageSearch;
 pub use violation::rules::rule;
 pub use violation::steps_page::{Steps, render_steps_html};

@@ -5,7 +5,6 @@ pub(crate) mod cause;
 pub(crate) mod counterexample;
 pub(crate) mod cycle_drawing;
 pub(crate) mod decisive_pair;
-pub(crate) mod extent;
 pub(crate) mod lost_message;
 pub(crate) mod rules;
 pub(crate) mod space_time;

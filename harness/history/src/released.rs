@@ -4,6 +4,7 @@
 //! module knows these encodings.
 
 pub(crate) mod fault;
+pub(crate) mod known;
 mod plan;
 pub(crate) mod plan_file;
 mod result;

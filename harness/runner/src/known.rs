@@ -10,7 +10,7 @@ pub use entry::KnownEntry;
 use std::path::{Path, PathBuf};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use tribunal_reports::known::Signature;
+use tribunal_history::known::Signature;
 
 use crate::failure::{Failure, usage};
 use crate::input::read_text;

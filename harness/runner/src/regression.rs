@@ -7,9 +7,10 @@ mod runs;
 use std::path::Path;
 
 use serde_json::{Value, json};
+use tribunal_history::known::{is_unsearched, status_apart};
 use tribunal_history::{RunLine, Status};
 use tribunal_reports::hunt::Streak;
-use tribunal_reports::known::{ListedFinding, is_unsearched, status_apart};
+use tribunal_reports::known::ListedFinding;
 
 use crate::clusters::abilities;
 use crate::context::Context;

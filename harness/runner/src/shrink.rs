@@ -24,6 +24,7 @@ pub use result::Shrunk;
 
 use std::time::Duration;
 
+use tribunal_history::known::unmark_known;
 use tribunal_history::{Status, Verdict};
 
 use crate::clusters::abilities;
@@ -82,7 +83,7 @@ pub(crate) fn shrink_run(
     let (folder, mut trial) = find_run(&context.store, name)?;
     // Without the file, the user wants the known finding itself shrunk.
     if context.known.path.is_none() {
-        tribunal_reports::known::unmark_known(&mut trial);
+        unmark_known(&mut trial);
     }
     let stored = StoredRun { folder, trial };
     let Settings { system, maelstrom, sites, origins, .. } = settings.clone();

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::known::status_apart;
 use tribunal_history::{Check, GateKind, Nanos, PartitionTotals, RunLine, Status};
 
 use crate::batches::parts::Part;
 use crate::batches::shown_status::ShownStatus;
-use crate::known::status_apart;
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, listed};
 

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_history::known::status_apart;
 use tribunal_history::{RunLine, Verdict};
 
 use crate::batches::batch::{Batch, BatchRun, cell, cell_of, operations};
 use crate::batches::rate::rate_words;
 use crate::batches::shown_status::ShownStatus;
-use crate::known::status_apart;
 use crate::released::missed;
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};

@@ -1,8 +1,8 @@
 //! Status of a run or a batch: its status, or a missed threshold if the status is *valid*.
 
+use tribunal_history::known::status_apart;
 use tribunal_history::{RunLine, Status};
 
-use crate::known::status_apart;
 use crate::run::status::RunStatus;
 
 /// Result that the reports of many runs show for a run, a combination or a batch.

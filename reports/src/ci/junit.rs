@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use tribunal_history::known::{is_known, is_of_comparison, status_apart};
 use tribunal_history::{
     Check, ExpectedViolation, Finding, GateKind, Nanos, Point, Record, RunLine, RunState, Seed,
     Status, Trial, Verdict,
@@ -17,7 +18,7 @@ use crate::batches::batch::{Batch, Gap, cell, cell_of};
 use crate::batches::shown_status::ShownStatus;
 use crate::faults::view::fault_views;
 use crate::figures::run_line::{finding, gate, harness, slug};
-use crate::known::{self, LISTED_MAX, ListedFinding, Novelty, is_of_comparison, status_apart};
+use crate::known::{self, LISTED_MAX, ListedFinding, Novelty};
 use crate::released::{is_grade, missed};
 use crate::run::status::RunStatus;
 use crate::run::summary::{Summary, worst};
@@ -81,14 +82,14 @@ fn run_suite(trial: &Trial, record: &Record) -> TestSuite {
         .map(|it| {
             let is_worst = worst_finding.is_some_and(|worst| std::ptr::eq(worst, it));
             let case = case(&class, &finding(it), &explanation(trial, it, is_worst));
-            if known::is_known(it) { skipped(case, KNOWN) } else { case }
+            if is_known(it) { skipped(case, KNOWN) } else { case }
         })
         .collect();
     cases.extend(trial.gates.iter().map(|check| case(&class, &gate(check), &repeat(trial))));
     let rows = trial.health.iter().filter(|it| !is_grade(it) && !is_of_comparison(&it.name));
     cases.extend(rows.map(|check| health(&class, check)));
     cases.extend(harness(trial).map(|point| case(&class, &point, &repeat(trial))));
-    let is_known = trial.findings.iter().any(known::is_known) && trial.state == RunState::Finished;
+    let is_known = trial.findings.iter().any(is_known) && trial.state == RunState::Finished;
     if !cases.iter().any(fails) && !is_known && RunStatus::of(trial) != RunStatus::Valid {
         let summary = Summary::new(trial, record, &fault_views(trial, record));
         cases.push(undecided(&class, &summary.sentence, &repeat(trial)));

@@ -4,6 +4,7 @@
 //! matters if it was in force while the violation came about, for more than a moment. Those during
 //! the operations of the counterexample come first, and bystanders and mild ones last.
 
+use tribunal_history::extent::culprit;
 use tribunal_history::{
     DiskFault, FaultFamily, FaultKind, Finding, History, LinkFault, Nanos, NodeId, Removed, Trial,
     Witness,
@@ -14,7 +15,6 @@ use crate::faults::view::FaultView;
 use crate::released::unsynced::Unsynced;
 use crate::violation::answer::Answer;
 use crate::violation::counterexample::OPERATIONS_MAX;
-use crate::violation::extent::culprit;
 
 /// A fault that began so shortly before the violation is not its cause, unless it acts at once.
 const MOMENT: Nanos = Nanos::from_millis(10);

@@ -1,11 +1,11 @@
 //! The CAP theorem, measured: what each side of a partition served, and how stale its reads were.
 
+use tribunal_history::extent::staleness;
 use tribunal_history::{Call, FaultFamily, Nanos, NodeId, PartitionTotals, Record, Served, Trial};
 
 use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView, fault_views};
 use crate::figures::dropped;
-use crate::figures::stale_reads::staleness;
 use crate::text::{counted, thousands};
 
 /// Maximum number of sides in the table.

@@ -1,10 +1,10 @@
 //! A kind of failure that a hunt has found.
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::known::Signature;
 use tribunal_history::{Nanos, RunLine, Verdict};
 
 use super::LiveTries;
-use crate::known::Signature;
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};
 

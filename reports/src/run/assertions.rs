@@ -1,9 +1,9 @@
 //! Texts about the assertions inside the system of one run.
 
 use tribunal_history::anomalies::FAILED_ASSERTION;
+use tribunal_history::known::unmarked_details;
 use tribunal_history::{Check, GateKind, Trial};
 
-use crate::known::unmarked_details;
 use crate::run::rows::{Row, health};
 use crate::text::{capitalised, clean};
 

@@ -1,8 +1,8 @@
 //! Logs of the nodes, cut to a bounded size.
 
+use tribunal_history::known::unmarked_details;
 use tribunal_history::{LogExcerpt, LogMatch, NodeEvent, NodeState, Record, Trial};
 
-use crate::known::unmarked_details;
 use crate::text::{clean, counted, seconds, thousands};
 
 /// Maximum number of log files in a report.

@@ -1,8 +1,7 @@
 //! Status of a run: one of the three verdicts, or a harness error.
 
+use tribunal_history::known::status_apart;
 use tribunal_history::{RunLine, Status, Trial};
-
-use crate::known::status_apart;
 
 /// Status that every report shows first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

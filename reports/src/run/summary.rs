@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use tribunal_history::anomalies::{COPIES_DIFFER_IN_THE_END, TAKEN_TWICE, UNASKED_EXIT};
+use tribunal_history::known::{is_known, is_of_comparison};
 use tribunal_history::properties::{
     COMMANDS, CONVERGES, FAILURE_DETECTOR, ISOLATION, LINEARIZABLE,
 };
@@ -103,9 +104,7 @@ impl Summary {
                     .health
                     .iter()
                     .filter(|it| it.kind() != GateKind::Exercised && !is_grade(it))
-                    .filter(|it| {
-                        !crate::known::is_of_comparison(&it.name) && !assertions::shows(it)
-                    })
+                    .filter(|it| !is_of_comparison(&it.name) && !assertions::shows(it))
                     .map(health),
                 "health checks",
                 &mut cuts,
@@ -383,7 +382,7 @@ fn both_ends(error: &str) -> String {
 pub(crate) fn worst(trial: &Trial) -> Option<&Finding> {
     let verdict = trial.findings.iter().map(|it| it.verdict).max()?;
     let worst = trial.findings.iter().filter(|it| it.verdict == verdict);
-    worst.min_by_key(|it| (crate::known::is_known(it), it.witness.is_none()))
+    worst.min_by_key(|it| (is_known(it), it.witness.is_none()))
 }
 
 /// Expected violation that the sentence of a report describes. A shrunk run exists only to show

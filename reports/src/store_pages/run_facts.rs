@@ -1,5 +1,6 @@
 //! Facts of a run as named rows, for the page of one run and for the comparison of two.
 
+use tribunal_history::known::is_of_comparison;
 use tribunal_history::{Check, Nanos, RATE_MAX, Trial};
 
 use super::catalog::{ListedRun, readable_time};
@@ -122,7 +123,7 @@ fn figures(run: &ListedRun) -> Group {
 
 fn checks(run: &ListedRun, trial: Option<&Trial>) -> Group {
     let mut group = Group::new("Checks");
-    for point in run.line.points.iter().filter(|it| !crate::known::is_of_comparison(&it.kind)) {
+    for point in run.line.points.iter().filter(|it| !is_of_comparison(&it.kind)) {
         // The subject of a finding, such as a key, differs between runs with the same checker.
         let name = match point.kind.as_str() {
             "gate" => point.name.as_str(),

@@ -20,10 +20,8 @@ pub(crate) struct Answer {
 impl Answer {
     /// Finds the answer in the history. O(events during the operation).
     pub(crate) fn of(operation: &WitnessOperation, history: &History) -> Answer {
-        let next = history.position_of(operation.index).map_or(usize::MAX, |it| it as usize + 1);
-        let mut later = history.events().iter().enumerate().skip(next);
-        let completed = later.find(|(_, it)| it.process == operation.process).map(|it| it.0 as u32);
-        let node = completed.and_then(|at| history.answered_by(at)).or(operation.node);
+        let completed = operation.completion(history);
+        let node = operation.answering_node(history);
         let via = match (operation.node, node) {
             (Some(asked), Some(node)) if asked != node => format!("{asked}, answered by {node}"),
             _ => node.map_or(String::new(), |node| node.to_string()),

@@ -1,5 +1,6 @@
 //! The first facts about a violation: the broken rule, the nodes, and the faults that matter.
 
+use tribunal_history::known::is_known;
 use tribunal_history::properties::INVARIANTS;
 use tribunal_history::{
     DetailKind, FaultId, Finding, Nanos, NodeId, Record, Removed, Trial, Verdict, Witness,
@@ -11,10 +12,8 @@ use crate::faults::relevance::{
 };
 use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView};
-use crate::known::is_known;
 use crate::text::{clean, counted, listed, seconds};
 use crate::violation::answer::Answer;
-use crate::violation::extent::named_nodes;
 use crate::violation::lost_message::LostMessage;
 use crate::violation::rules::rule;
 use crate::violation::story::Story;
@@ -119,7 +118,7 @@ pub(crate) fn nodes(
         }
         nodes[known].1.extend(name);
     };
-    for node in named_nodes(trial, finding) {
+    for node in trial.named_nodes(finding) {
         add(node, None);
     }
     if let Some(witness) = &finding.witness {

@@ -1,5 +1,6 @@
 //! Counterexamples on the page: the drawing, the steps as a table, and the explanation.
 
+use tribunal_history::known::is_known;
 use tribunal_history::{Finding, History, Record, Trial, Witness, WitnessOperation, WitnessRole};
 
 use crate::faults::view::FaultView;
@@ -141,7 +142,7 @@ fn counterexample(
 ) -> Counterexample {
     let subject = clean(&finding.subject, 60);
     let mut heading = if subject.is_empty() { clean(&finding.checker, 60) } else { subject };
-    if crate::known::is_known(finding) {
+    if is_known(finding) {
         heading += " (known finding)";
     }
     let (svg, width) = swimlanes::draw(number, &clean(&finding.summary, 240), witness, faults);

@@ -8,6 +8,7 @@ mod last_case;
 mod role_text;
 
 use tribunal_history::anomalies::{FATAL_LOG_LINE, LOST_ELEMENT, OUT_OF_ORDER};
+use tribunal_history::extent::{Course, Extent, Symptom, culprit, extent};
 use tribunal_history::properties::BANK;
 use tribunal_history::{
     EventKindName, FaultId, Finding, Function, History, Nanos, NodeId, Record, Trial, Witness,
@@ -18,7 +19,6 @@ use crate::faults::view::FaultView;
 use crate::text::{capitalised, clean, seconds, shortened};
 use crate::violation::answer::Answer;
 use crate::violation::decisive_pair::last_change_before;
-use crate::violation::extent::{Course, Extent, Symptom, culprit, extent};
 
 /// Maximum length of an operation, in characters.
 const LABEL_MAX: usize = 64;

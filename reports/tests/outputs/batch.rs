@@ -1,6 +1,7 @@
 //! Outputs for many runs: table, page, Markdown, and the files for continuous integration.
 
 use quick_junit::{NonSuccessKind, Report, TestCaseStatus};
+use tribunal_history::known::set_status_apart;
 use tribunal_history::{Check, Nanos, Record, RunLine, RunState, Seed, Status, Trial, Verdict};
 use tribunal_reports::{
     Batch, BatchRun, Ending, Gap, Part, Passed, Style, annotations, batch_junit, batch_markdown,
@@ -363,7 +364,7 @@ fn a_violation_has_its_explanation_and_its_command() {
 fn a_known_finding_hides_no_harness_error_in_a_table() {
     let known = |seed, apart| {
         let mut line = line(&synthetic::invalid(20, 1), seed, 1);
-        tribunal_reports::known::set_status_apart(&mut line, apart);
+        set_status_apart(&mut line, apart);
         line
     };
     for (broken, what) in [

@@ -1,5 +1,6 @@
 //! Which faults a report names for a violation.
 
+use tribunal_history::known::mark_known;
 use tribunal_history::{FaultId, FaultRecord, Nanos, Record, Removal, Removed, Trial};
 use tribunal_reports::{Style, brief_terminal, first_violation};
 
@@ -118,7 +119,7 @@ fn a_known_counterexample_yields_to_a_new_violation() {
     let (mut trial, record) = synthetic::invalid(20, 200);
     let mut new = trial.findings[0].clone();
     new.witness = None;
-    tribunal_reports::known::mark_known(&mut trial.findings[0]);
+    mark_known(&mut trial.findings[0]);
     trial.findings.insert(0, new.clone());
     assert_eq!(first_violation(&trial), Some(&new));
     assert!(tribunal_reports::render_html(&trial, &record).contains("key 17 (known finding)"));

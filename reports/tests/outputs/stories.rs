@@ -1,12 +1,13 @@
 //! The first sentences about a violation, for histories that are small enough to count.
 
 use serde_json::{from_str, from_value, json};
+use tribunal_history::extent::{Course, extent};
 use tribunal_history::{
     DetailKind, FaultFamily, FaultId, FaultKind, FaultRecord, Function, Injection, LinkFault,
     LogMatch, Nanos, NodeEvent, NodeId, NodeState, Note, Operation, Outcome, ProcessId, Record,
     Role, Trial, WitnessOperation,
 };
-use tribunal_reports::{Course, Style, brief_terminal, extent};
+use tribunal_reports::{Style, brief_terminal};
 
 use crate::synthetic;
 
@@ -331,7 +332,7 @@ fn a_loss_on_one_node_names_the_nodes_without_it() {
 
 #[test]
 fn an_ending_is_open_until_the_stale_node_reads_again() {
-    use tribunal_reports::known::Ending;
+    use tribunal_history::extent::Ending;
     for (last, expected) in [
         ("25 n2 read 0 null 7", (true, false)),
         ("25 n1 read 0 null 7", (false, false)),

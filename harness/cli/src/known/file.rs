@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use clap::{ArgMatches, Args};
-use tribunal_reports::known::{Sighting, is_known};
+use tribunal_history::known::{Sighting, is_known};
 use tribunal_runner::unstable::{KnownFindings, find_run};
 
 use super::{Action, KnownArgs};

@@ -13,6 +13,8 @@ const ASSERTION: &str = "assertion ";
 const THRESHOLD: &str = "threshold: ";
 /// Names of the settings that hold a [`ShrinkSummary`], in their stored order.
 const SHRINK_SETTINGS: [&str; 5] = ["shrunk by", "shrunk from", "shrunk faults", "needs", "fails"];
+/// Number of words of a finding that are searched for names of nodes.
+const WORDS_MAX: usize = 200;
 
 impl GateKind {
     /// Kinds whose names have no variable part.
@@ -164,6 +166,14 @@ impl ExitRecord {
 
 #[doc(hidden)]
 impl Trial {
+    /// Nodes in the subject and summary of a finding, whose released form has no field for them.
+    pub fn named_nodes(&self, finding: &Finding) -> Vec<NodeId> {
+        let texts = [&finding.subject, &finding.summary];
+        let words = texts.into_iter().flat_map(|it| it.split(|c: char| !c.is_alphanumeric()));
+        let named = words.take(WORDS_MAX).filter_map(|word| word.strip_prefix('n')?.parse().ok());
+        named.filter(|it| (1..=self.plan.nodes).contains(it)).map(NodeId).collect()
+    }
+
     /// Origin and results of shrinking; `None` unless the run is a shrunk one.
     pub fn shrink_summary(&self) -> Option<ShrinkSummary> {
         let value =

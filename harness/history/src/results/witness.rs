@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{EventKind, Nanos, NodeId, ProcessId, TimeBase, with_thousands};
+use crate::{EventKind, History, Nanos, NodeId, ProcessId, TimeBase, with_thousands};
 
 /// A counterexample: a few operations that no legal order explains.
 ///
@@ -36,6 +36,21 @@ pub struct Witness {
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes fields by reference")]
 fn is_time(clock: &TimeBase) -> bool {
     clock.is_time()
+}
+
+#[doc(hidden)]
+impl WitnessOperation {
+    /// Position of the event that ends the operation. O(events during the operation).
+    pub fn completion(&self, history: &History) -> Option<u32> {
+        let invoked = history.position_of(self.index)?;
+        let mut later = history.events().iter().enumerate().skip(invoked as usize + 1);
+        later.find(|(_, event)| event.process == self.process).map(|(at, _)| at as u32)
+    }
+
+    /// Node that answered; if the client named none, the node that it asked.
+    pub fn answering_node(&self, history: &History) -> Option<NodeId> {
+        self.completion(history).and_then(|at| history.answered_by(at)).or(self.node)
+    }
 }
 
 impl Witness {

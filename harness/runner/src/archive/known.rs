@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use tribunal_history::Trial;
+use tribunal_history::known::Sighting;
 use tribunal_reports::BugReport;
-use tribunal_reports::known::Sighting;
 
 use super::mask::Mask;
 use super::staging::Staging;

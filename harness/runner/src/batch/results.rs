@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
+use tribunal_history::known::status_apart;
 use tribunal_history::{RunLine, Status};
-use tribunal_reports::known::{listing_junit, status_apart};
+use tribunal_reports::known::listing_junit;
 use tribunal_reports::store_pages::Subject;
 use tribunal_reports::{Batch, BatchRun, Gap};
 

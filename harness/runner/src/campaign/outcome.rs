@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use tribunal_history::known::status_apart;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine, Status};
-use tribunal_reports::known::{listing_junit, status_apart};
+use tribunal_reports::known::listing_junit;
 use tribunal_reports::{Batch, Gap, Part};
 
 use super::combination::Combination;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use tribunal_engine::{Successes, claim_gate_if_failed, doubt_after_loss, give_verdict};
+use tribunal_history::known::Sighting;
 use tribunal_history::{Check, Finding, RunState, Status, Trial, Verdict};
-use tribunal_reports::known::Sighting;
 
 use super::doubts::gate;
 use super::subject::Subject;

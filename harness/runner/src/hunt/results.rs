@@ -4,9 +4,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::PassedLine;
+use tribunal_history::known::{is_unsearched, status_apart};
 use tribunal_history::{Check, RunLine, Status};
 use tribunal_reports::hunt::HuntReport;
-use tribunal_reports::known::{is_unsearched, listing_junit, status_apart};
+use tribunal_reports::known::listing_junit;
 use tribunal_reports::store_pages::Subject;
 use tribunal_reports::{Batch, Passed};
 

@@ -1,8 +1,9 @@
 //! Tries the findings of earlier hunts again, and decides which are gone.
 
 use tribunal_history::Status;
+use tribunal_history::known::Sighting;
 use tribunal_reports::hunt::{FindingState, HuntFinding, Streak};
-use tribunal_reports::known::{ListedFinding, Sighting};
+use tribunal_reports::known::ListedFinding;
 
 use super::RunningHunt;
 use super::state::now;

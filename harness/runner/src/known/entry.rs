@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::anomalies::UNASKED_EXIT;
+use tribunal_history::known::{Damage, Persistence, Sighting, Signature};
 use tribunal_history::properties::NO_CRASH;
-use tribunal_reports::known::{Damage, Persistence, Sighting, Signature};
 
 use super::message;
 

@@ -5,8 +5,9 @@ use std::fs::File;
 use std::io::{self, Write};
 
 use tribunal_history::RunLine;
+use tribunal_history::known::Sighting;
 use tribunal_reports::Batch;
-use tribunal_reports::known::{ListedFinding, Novelty, Sighting};
+use tribunal_reports::known::{ListedFinding, Novelty};
 
 use super::{KnownEntry, KnownFindings};
 use crate::input::read_text;

@@ -15,9 +15,9 @@ pub(crate) use crash_message::CrashMessage;
 
 use tribunal_engine::{RunFolder, give_verdict, leave_gates_to_batch};
 use tribunal_history::anomalies::{PROGRESS, UNASKED_EXIT};
+use tribunal_history::known::{Sighting, Signature, is_known};
 use tribunal_history::properties::NO_CRASH;
 use tribunal_history::{Check, ExpectedViolation, GateKind, Phase, Status, Trial, Verdict};
-use tribunal_reports::known::{Sighting, Signature, is_known};
 
 use super::FinishedRun;
 use crate::context::Context;

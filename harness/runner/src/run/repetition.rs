@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 
 use tribunal_checkers::{Budget, Checker, NoCrash};
 use tribunal_engine::{RunFolder, give_verdict, set_expected_apart};
+use tribunal_history::known::Sighting;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
     Check, Finding, GateKind, Nanos, Phase, Record, RunState, Status, Trial, Verdict,
 };
-use tribunal_reports::known::Sighting;
 
 use super::known::{Comparer, apart_from_known, go_past_known, has_entries};
 use super::recovery::{Patience, is_obstacle};

@@ -1,8 +1,8 @@
 //! Line of a run in `runs.jsonl`, and the command that repeats the run.
 
 use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoreError};
+use tribunal_history::known::{Sighting, mark_unsearched, set_status_apart};
 use tribunal_history::{RunLine, Setting, Status, Trial};
-use tribunal_reports::known::{Sighting, mark_unsearched, set_status_apart};
 use tribunal_reports::{Ending, clean, run_line};
 
 use crate::context::Context;

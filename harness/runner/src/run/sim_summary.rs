@@ -7,12 +7,12 @@ use std::sync::atomic::AtomicU32;
 
 use tribunal_engine::leave_gates_to_batch;
 use tribunal_history::anomalies::FAILED_ASSERTION;
+use tribunal_history::known::{Sighting, is_known};
 use tribunal_history::properties::CONVERGES;
 use tribunal_history::{
     Check, CoverageMark, EventKind, FaultRecord, Finding, Nanos, PartitionTotals, Phase, PhaseSpan,
     Record, RunState, Seed, Status, Trial, Verdict,
 };
-use tribunal_reports::known::{Sighting, is_known};
 use tribunal_reports::partition_totals;
 
 use super::known::{apart_from_known, unsearched};

@@ -1,7 +1,7 @@
 //! `--fail-on`: the results that count as failures.
 
+use tribunal_history::known::{is_unsearched, status_apart};
 use tribunal_history::{RunLine, Status};
-use tribunal_reports::known::{is_unsearched, status_apart};
 
 use crate::failure::Failure;
 use crate::suggest;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_history::extent::{Course, Extent, Symptom};
 use tribunal_history::{Function, NodeId, Record, ValueId, Witness};
 
 use crate::text::{bounded_list, counted, node_list, seconds, thousands};
-use crate::violation::extent::{Course, Extent, Symptom};
 
 pub(super) fn sentence(
     extent: &Extent,

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tribunal_history::extent::{Course, Extent, Symptom};
 use tribunal_history::{Call, Function, History, NodeId, Witness};
 
 use crate::text::{node_list, seconds};
 use crate::timeline::data::value_text;
-use crate::violation::extent::{Course, Extent, Symptom};
 
 /// End of the sentence about the extent. O(n log n) in the operations.
 pub(super) fn clause(extent: &Extent, witness: &Witness, history: &History) -> Option<String> {

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use tribunal_checkers::Budget;
 use tribunal_engine::{Circumstances, Obligations};
+use tribunal_history::known::Signature;
 use tribunal_history::{FaultProfile, GateKind, Record, Removed, Status, Trial};
-use tribunal_reports::known::Signature;
 
 use super::comparison::{Comparer, SEARCHES_MAX};
 use crate::context::Context;

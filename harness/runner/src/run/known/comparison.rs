@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_checkers::Budget;
 use tribunal_engine::{Circumstances, Obligations, RunFolder, SetAside, doubt_after_loss};
 use tribunal_history::anomalies::{FAILED_ASSERTION, PROGRESS, UNASKED_EXIT};
+use tribunal_history::extent::Ending;
+use tribunal_history::known::{
+    Persistence, Sighting, Signature, is_known, mark_known, mark_worse_than_known,
+};
 use tribunal_history::properties::NO_CRASH;
 use tribunal_history::{Finding, GateKind, Nanos, Record, Trial, Verdict};
 use tribunal_reports::first_violation;
-use tribunal_reports::known::{
-    Ending, Persistence, Sighting, Signature, is_known, mark_known, mark_worse_than_known,
-};
 
 use super::survivors::judge_by_survivors;
 use super::violation::{Violation, faults_until, shown};

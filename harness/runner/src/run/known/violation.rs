@@ -2,10 +2,10 @@
 
 use tribunal_engine::RunFolder;
 use tribunal_history::anomalies::PROGRESS;
+use tribunal_history::extent::{Course, Ending, extent};
+use tribunal_history::known::{Persistence, Signature};
 use tribunal_history::properties::NO_CRASH;
 use tribunal_history::{Finding, Injection, Nanos, Record, Trial};
-use tribunal_reports::known::{Ending, Persistence, Signature};
-use tribunal_reports::{Course, extent};
 
 use super::crashes::crashes;
 

@@ -1,10 +1,10 @@
 //! Oracle that runs candidates on a live cluster, or in virtual worlds.
 
 use tribunal_engine::RunFolder;
+use tribunal_history::extent::{Course, extent};
+use tribunal_history::known::{Sighting, is_known};
 use tribunal_history::properties::LINEARIZABLE;
 use tribunal_history::{Nanos, Record, RunPlan, Status, Trial, Verdict};
-use tribunal_reports::known::{Sighting, is_known};
-use tribunal_reports::{Course, extent};
 
 use super::{Answer, Effort, FailedRun, Oracle, Stopped};
 use crate::clusters::VIRTUAL;

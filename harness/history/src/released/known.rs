@@ -1,7 +1,7 @@
 //! Stored form of the comparison with the known findings. The released types cannot get a field, so
 //! a trial has it in health rows, and a log line in points. No other code knows that.
 
-use tribunal_history::{Check, Finding, Point, RunLine, Status, Trial, Verdict};
+use crate::{Check, Finding, Point, RunLine, Status, Trial, Verdict};
 
 const KNOWN: &str = "known finding";
 const NEW: &str = "new finding";
@@ -64,7 +64,7 @@ pub fn mark_known(finding: &mut Finding) {
 }
 
 /// Details of a finding without that record.
-pub(crate) fn unmarked_details(finding: &Finding) -> Vec<&str> {
+pub fn unmarked_details(finding: &Finding) -> Vec<&str> {
     finding.details.iter().map(String::as_str).filter(|line| *line != KNOWN_DETAIL).collect()
 }
 
@@ -105,11 +105,11 @@ pub fn mark_worse_than_known(trial: &mut Trial) {
 }
 
 /// See [`mark_worse_than_known`].
-pub(super) fn is_worse_than_known(trial: &Trial) -> bool {
+pub fn is_worse_than_known(trial: &Trial) -> bool {
     trial.health.iter().any(|row| row.name == WORSE)
 }
 
 /// Whether a point of this kind, or a row of this name, is one of this module, and no check.
-pub(crate) fn is_of_comparison(kind: &str) -> bool {
+pub fn is_of_comparison(kind: &str) -> bool {
     [KNOWN, NEW, APART, UNSEARCHED, WORSE].contains(&kind)
 }

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::{Call, Completion, Function, Nanos, Value, ValueId, Values};
+use crate::{Call, Completion, Function, Nanos, Value, ValueId, Values};
 
 /// For each call, the time for which a read has missed an acknowledged change, which is zero for a
 /// current read; `None` if the call is no measured read. O(n log n + reads of sets × elements).
-pub(crate) fn staleness(calls: &[Call], values: &Values) -> Vec<Option<Nanos>> {
+pub fn staleness(calls: &[Call], values: &Values) -> Vec<Option<Nanos>> {
     let mut keys: BTreeMap<ValueId, (Vec<&Call>, Vec<usize>)> = BTreeMap::new();
     for (position, call) in
         calls.iter().enumerate().filter(|(_, it)| it.completion != Completion::Fail)
@@ -130,7 +130,7 @@ fn replacements(calls: &[&Call], values: &Values) -> Option<BTreeMap<ValueId, Na
 
 #[cfg(test)]
 mod tests {
-    use tribunal_history::{History, Operation, Outcome, ProcessId};
+    use crate::{History, Operation, Outcome, ProcessId};
 
     use super::*;
 

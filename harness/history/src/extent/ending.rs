@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::properties::BANK;
-use tribunal_history::{Call, Finding, Function, History, Trial};
-
 use super::{Calls, Course, Extent, answers, elements};
 use crate::known::Damage;
+use crate::properties::BANK;
+use crate::{Call, Finding, Function, History, Trial};
 
 /// State in which a run has left the data.
 #[derive(Debug, Default)]

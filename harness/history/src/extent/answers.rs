@@ -2,10 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::{Call, Completion, Function, Nanos, Value, ValueId};
-
-use super::{Calls, Course, Extent, Symptom, ended};
-use crate::figures::stale_reads::staleness;
+use super::{Calls, Course, Extent, Symptom, ended, staleness};
+use crate::{Call, Completion, Function, Nanos, Value, ValueId};
 
 pub(super) fn stale(calls: &Calls<'_>) -> Option<Extent> {
     let values = calls.history.values();

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::{Call, NodeEvent, NodeId, NodeState, Phase, Record, Trial};
-
 use super::{Calls, Course, Extent, Symptom, ended};
+use crate::{Call, NodeEvent, NodeId, NodeState, Phase, Record, Trial};
 
 pub(super) fn exits(record: &Record) -> Option<Extent> {
     let (mut times, mut is_down) = (Vec::new(), BTreeMap::new());

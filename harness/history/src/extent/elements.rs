@@ -3,9 +3,8 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::{Call, Completion, Function, Value, ValueId, Values};
-
 use super::{Calls, Course, Extent, Symptom};
+use crate::{Call, Completion, Function, Value, ValueId, Values};
 
 /// Operations on one key.
 #[derive(Default)]

@@ -1,19 +1,22 @@
 //! Extent of a violation over the whole run and all keys.
 //!
 //! Checkers stop at a counterexample. This module counts the operations that show the same symptom.
-//! It is a measurement and no verdict; docs/design/stories.md has the rules.
+//! Reports tell the result, and it decides whether a known finding covers the violation.
+//! docs/design/stories.md has the rules.
 
 mod answers;
 mod elements;
-pub(crate) mod ending;
+mod ending;
 mod outages;
+mod stale_reads;
+
+pub use ending::Ending;
+pub use stale_reads::staleness;
 
 use std::collections::BTreeSet;
 
-use tribunal_history::anomalies::{Anomaly, LOST_WRITE, Sign};
-use tribunal_history::{Call, Finding, History, Nanos, NodeId, Phase, Record, Trial, Witness};
-
-use crate::violation::answer::Answer;
+use crate::anomalies::{Anomaly, LOST_WRITE, Sign};
+use crate::{Call, Finding, History, Nanos, NodeId, Phase, Record, Trial, Witness};
 
 /// Largest number of events in a history whose symptoms are counted.
 const EVENTS_MAX: usize = 400_000;
@@ -33,7 +36,7 @@ pub enum Course {
 
 /// Kind of the things that an [`Extent`] counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Symptom {
+pub enum Symptom {
     /// Answers that lack a change which was acknowledged up to this long before they began.
     Stale(Nanos),
     /// Acknowledged elements that the last reads lack.
@@ -67,9 +70,10 @@ pub struct Extent {
     pub until: Option<Nanos>,
     /// Whether the violation ended.
     pub course: Course,
-    pub(crate) symptom: Symptom,
+    /// Kind of the counted things.
+    pub symptom: Symptom,
     /// The counted operations, each with the node that answered it.
-    pub(crate) cases: Vec<Call>,
+    pub cases: Vec<Call>,
 }
 
 /// Operations of a run, each with the node that answered it.
@@ -85,13 +89,13 @@ pub fn extent(trial: &Trial, record: &Record, violation: &Finding) -> Extent {
     let counted = match anomaly.sign {
         Sign::Exit => outages::exits(record),
         Sign::Unserved => Calls::of(trial, &record.history)
-            .and_then(|calls| outages::unserved(trial, &calls, &named_nodes(trial, violation))),
+            .and_then(|calls| outages::unserved(trial, &calls, &trial.named_nodes(violation))),
         _ => of_data(trial, &record.history, violation),
     };
     counted.unwrap_or_else(|| {
         let last = violation.witness.as_ref().and_then(|it| it.operations.get(culprit(it)?));
-        let mut nodes = BTreeSet::from_iter(named_nodes(trial, violation));
-        nodes.extend(last.and_then(|it| Answer::of(it, &record.history).node));
+        let mut nodes = BTreeSet::from_iter(trial.named_nodes(violation));
+        nodes.extend(last.and_then(|it| it.answering_node(&record.history)));
         Extent {
             operations: None,
             nodes: nodes.into_iter().collect(),
@@ -135,19 +139,11 @@ fn of_data(trial: &Trial, history: &History, violation: &Finding) -> Option<Exte
 }
 
 /// Position of the operation that fits no order, or else of the one that ended last.
-pub(crate) fn culprit(witness: &Witness) -> Option<usize> {
+pub fn culprit(witness: &Witness) -> Option<usize> {
     let refused = witness.refused.first().map(|(position, _)| usize::from(*position));
     let all = 0..witness.operations.len();
     let refused = refused.filter(|it| all.contains(it));
     refused.or_else(|| all.max_by_key(|it| witness.operations[*it].completed))
-}
-
-/// Nodes in the subject and summary of a finding, whose released form has no field for them.
-pub(crate) fn named_nodes(trial: &Trial, finding: &Finding) -> Vec<NodeId> {
-    let texts = [&finding.subject, &finding.summary];
-    let words = texts.into_iter().flat_map(|it| it.split(|c: char| !c.is_alphanumeric()));
-    let named = words.take(200).filter_map(|word| word.strip_prefix('n')?.parse().ok());
-    named.filter(|it| (1..=trial.plan.nodes).contains(it)).map(NodeId).collect()
 }
 
 fn ended(call: &Call) -> Nanos {
@@ -172,7 +168,7 @@ impl Extent {
     }
 
     /// A counted operation of the counterexample, with its position there; the culprit if possible.
-    pub(crate) fn case_in(&self, witness: &Witness) -> Option<(usize, &Call)> {
+    pub fn case_in(&self, witness: &Witness) -> Option<(usize, &Call)> {
         culprit(witness).into_iter().chain(0..witness.operations.len()).find_map(|position| {
             let shown = &witness.operations[position];
             let is_it = |it: &&Call| (it.process, it.invoked_at) == (shown.process, shown.invoked);
