@@ -8,3 +8,4 @@ pub(crate) mod known;
 mod plan;
 pub(crate) mod plan_file;
 mod result;
+mod run_result;

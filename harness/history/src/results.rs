@@ -8,6 +8,7 @@ pub(crate) mod partition_totals;
 pub(crate) mod record;
 pub(crate) mod removal;
 pub(crate) mod run_line;
+pub(crate) mod run_result;
 pub(crate) mod status;
 pub(crate) mod trial;
 pub(crate) mod verdict;

@@ -16,7 +16,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::Duration;
 
-use tribunal_history::{Check, Status};
+use tribunal_history::{Check, Status, View};
 
 use crate::context::Context;
 use crate::environment;
@@ -241,7 +241,7 @@ impl<T> Drop for Pool<T> {
 /// Whether a lack of processors can explain a run's result. A repetition must not replace a
 /// violation, a crash or a missing recovery.
 fn may_have_starved(done: &FinishedRun) -> bool {
-    let lacks_verdict = match done.status_in_batch() {
+    let lacks_verdict = match done.result().status(View::IN_BATCH) {
         Status::Unknown => true,
         Status::Harness => !done.has_load(),
         _ => false,

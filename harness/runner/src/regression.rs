@@ -117,7 +117,7 @@ pub(crate) fn continue_regression(
         if !counter.is_interrupted() {
             context.say(format!("  {why} it searches; its plan failed in {}", head.failed));
         }
-        known.into_iter().for_each(|it| runs.add_known(summarize(it.trial, &it.record)));
+        known.into_iter().for_each(|it| runs.add_known(summarize(&it.trial, &it.record)));
         // The plan's own seed may be that of the exact run.
         prepared.vary_seed(1);
         let mut found = search(head, (asked, earlier), runs, pool, (&prepared, &single), &counter)?;

@@ -33,15 +33,14 @@ pub use told_roles::told_record;
 
 use std::path::PathBuf;
 
-use tribunal_engine::{RunFolder, StoreError, leave_gates_to_batch};
-use tribunal_history::{Nanos, Plan, RunLine, Status, Trial};
+use tribunal_engine::{RunFolder, StoreError};
+use tribunal_history::{Nanos, Plan, RunLine, RunResult, Status, Trial, View};
 use tribunal_reports::{junit, summary_markdown};
 
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::{PreparedTest, batch_flags, prepare, with_absolute_paths};
 use crate::run::claims::warn_of_unknown_anomalies;
-use crate::settings::threshold::is_missed;
 use crate::settings::{FullStatus, Settings};
 use crate::store::node_data::DataLimits;
 use crate::store::report_name;
@@ -100,14 +99,16 @@ pub struct FinishedRun {
 impl FinishedRun {
     /// Status for the run, considering all errors.
     pub fn status(&self) -> Status {
-        self.status_with(&self.trial)
+        self.result().status(View::ALONE)
     }
 
-    /// Status for the run if other runs of its batch pass the gates that they share.
-    pub(crate) fn status_in_batch(&self) -> Status {
-        let mut trial = self.trial.clone();
-        leave_gates_to_batch(&mut trial);
-        self.status_with(&trial)
+    /// Everything on which the status depends.
+    pub(crate) fn result(&self) -> RunResult<'_> {
+        let mut result = RunResult::of(&self.trial);
+        result.trouble.instead = self.failure.as_ref().map(|failure| failure.status);
+        result.trouble.unverified = self.unverified.as_ref().map(|failure| failure.status);
+        result.trouble.is_unsaved = self.unsaved.is_some();
+        result
     }
 
     /// Replaces the files that show the run's description, after a change to it. The bundle has
@@ -119,16 +120,6 @@ impl FinishedRun {
         folder.replace("junit.xml", junit(trial, record).as_bytes())?;
         folder.replace("summary.md", summary_markdown(trial, &self.told_record()).as_bytes())
     }
-
-    fn status_with(&self, trial: &Trial) -> Status {
-        let status = match &self.failure {
-            Some(failure) => failure.status,
-            None => Status::of_trial(trial),
-        };
-        let status =
-            self.unverified.as_ref().map_or(status, |failure| status.merge(failure.status));
-        if self.unsaved.is_some() { status.merge(Status::Harness) } else { status }
-    }
 }
 
 /// Workload and nemesis of a plan, as `register × partition,kill`.
@@ -139,18 +130,23 @@ pub fn workload_and_nemesis(plan: &Plan) -> String {
 
 impl FullStatus {
     pub(crate) fn of_run(done: &FinishedRun) -> FullStatus {
-        FullStatus {
-            status: done.status(),
-            known: done.known_status(false),
-            is_unsearched: known::unsearched(&done.trial).is_some(),
-            is_missed: is_missed(&done.trial),
-            has_violation: done.trial.forbidden_violations().next().is_some(),
-        }
+        FullStatus::of_result(done, View::APART)
     }
 
     /// As [`FullStatus::of_run`], where a batch judges the shared gates of a known finding.
     pub(crate) fn in_batch(done: &FinishedRun) -> FullStatus {
-        FullStatus { known: done.known_status(true), ..FullStatus::of_run(done) }
+        FullStatus::of_result(done, View::APART_IN_BATCH)
+    }
+
+    fn of_result(done: &FinishedRun, apart: View) -> FullStatus {
+        let result = done.result();
+        FullStatus {
+            status: result.status(View::ALONE),
+            known: result.has_only_known().then(|| result.status(apart)),
+            is_unsearched: known::unsearched(&done.trial).is_some(),
+            is_missed: result.misses_threshold,
+            has_violation: done.trial.forbidden_violations().next().is_some(),
+        }
     }
 
     pub(crate) const fn of_summary(run: &SimSummary) -> FullStatus {

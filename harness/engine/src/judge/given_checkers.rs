@@ -3,7 +3,8 @@
 
 use tribunal_checkers::{Budget, Checker, judge_of};
 use tribunal_history::{
-    Check, Claim, ExpectedViolation, FaultProfile, Finding, Object, Promise, Record, Verdict,
+    Check, Claim, ExpectedViolation, FaultProfile, Finding, Object, Promise, Record, RunResult,
+    Verdict, View,
 };
 
 use super::allowance::allowed_by;
@@ -11,7 +12,6 @@ use super::gates::judged_claim_gate;
 use super::search::Search;
 use super::sorted::Sorted;
 use super::standing::{Circumstances, Excuses, Standing};
-use super::verdict::Grounds;
 
 /// Verdict of a run and its reasons.
 #[derive(Clone, Debug)]
@@ -69,14 +69,10 @@ pub fn judge(
     }
     gates.push(judged_claim_gate(claim, effective, record, sorted.has_proof && !planted));
     let Sorted { findings, expected, .. } = sorted;
-    let grounds = Grounds {
-        findings: &findings,
-        has_expected: !expected.is_empty(),
-        gates: &gates,
-        is_planted: planted,
-        has_harness_error: false,
-    };
-    RunJudgement { verdict: grounds.verdict(), findings, expected, gates }
+    let result =
+        RunResult { is_planted: planted, ..RunResult::of_findings(&findings, &expected, &gates) };
+    let verdict = result.derived_verdict(View::ALONE);
+    RunJudgement { verdict, findings, expected, gates }
 }
 
 /// Separates the violations that the claim allows from the other findings. With planted bugs, only

@@ -95,6 +95,12 @@ impl GateKind {
         matches!(self, Successes | Installed(_) | OperationsUnder(_) | Failover)
     }
 
+    /// Whether the gate fails only if every violation may have another cause than the system.
+    pub const fn doubts_violations(&self) -> bool {
+        use GateKind::{CallsFollowed, Claim, NoStall, Repeated};
+        matches!(self, Claim | NoStall | Repeated | CallsFollowed)
+    }
+
     /// Whether the system must pass the gate within the recovery limit.
     pub const fn is_of_recovery(&self) -> bool {
         matches!(

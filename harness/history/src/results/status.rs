@@ -1,6 +1,6 @@
 //! Result of a run or a command, and the one ranking of results.
 
-use crate::{Finding, RunLine, RunState, Trial, Verdict};
+use crate::{RunLine, RunResult, RunState, Trial, Verdict, View};
 
 /// Result of a run or a command. Exit codes, pages, batches and campaigns all map from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,13 +82,7 @@ impl Status {
 
     /// Status of a run, from its verdict, findings, thresholds and state.
     pub fn of_trial(trial: &Trial) -> Status {
-        let is_missed = trial.thresholds.iter().any(|check| check.passed == Some(false));
-        let further = [
-            trial.findings.iter().any(Finding::is_defect).then_some(Status::Bug),
-            trial.harness_error.is_some().then_some(Status::Harness),
-            is_missed.then_some(Status::Threshold),
-        ];
-        further.into_iter().flatten().fold(Status::of(trial.verdict, trial.state), Status::merge)
+        RunResult::of(trial).status(View::ALONE)
     }
 
     /// Status of a run of which only the summary is left. Its exit code can show failures that
@@ -102,7 +96,7 @@ impl Status {
         if line.missed_thresholds.is_empty() { status } else { status.merge(Status::Threshold) }
     }
 
-    fn of(verdict: Verdict, state: RunState) -> Status {
+    pub(super) fn of(verdict: Verdict, state: RunState) -> Status {
         let of_verdict = match verdict {
             Verdict::Valid => Status::Valid,
             Verdict::Unknown => Status::Unknown,

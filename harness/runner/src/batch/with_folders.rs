@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use tribunal_engine::RunFolder;
 use tribunal_history::assertions::AssertionCoverage;
-use tribunal_history::{GateKind, Status};
+use tribunal_history::{GateKind, Status, View};
 use tribunal_reports::partition_totals;
 
 use super::RunningBatch;
@@ -128,9 +128,10 @@ impl RunningBatch<'_> {
 
     /// Returns the status of a run after applying `--fail-on`. A thin run is *valid* for now.
     fn evaluate_stored(&mut self, number: u64, done: FinishedRun) -> Result<Status, Failure> {
-        let (status, in_batch) = (done.status(), done.status_in_batch());
+        let (status, in_batch) = (done.status(), done.result().status(View::IN_BATCH));
         // Write the gates before the log line, from which another process may continue.
-        self.last_gates = counted_gates(&done.trial.gates, done.status_apart_in_batch());
+        self.last_gates =
+            counted_gates(&done.trial.gates, done.result().status(View::APART_IN_BATCH));
         self.mark_evaluated(number);
         if self.is_continuable && status != Status::Interrupted {
             self.tallies.partitions.add(&partition_totals(&done.trial, &done.record));

@@ -2,7 +2,7 @@
 //! has learnt until then.
 
 use tribunal_history::assertions::AssertionCoverage;
-use tribunal_history::{GateKind, Status};
+use tribunal_history::{GateKind, Status, View};
 
 use super::RunningHunt;
 use super::round::{Inspection, QUIET, Source, Tried};
@@ -67,13 +67,13 @@ impl RunningHunt<'_> {
         let assertions = done.assertions(self.context);
         inspection.assertions = AssertionCoverage::of(&assertions);
         inspection.reach.iter_mut().for_each(|it| it.add_assertions(&assertions, &done.trial));
-        let mut summary = summarize(done.trial.clone(), &done.record);
+        let mut summary = summarize(&done.trial, &done.record);
         if prepared.system.nodes().max == 1 || self.planned.fixed.nodes == Some(1) {
             pass_without_majority(&mut summary);
         }
         // A node that crashes at its start also fails the set-up, which must not hide the finding.
         if summary.status != Status::Invalid {
-            summary.status = done.status_apart_in_batch();
+            summary.status = done.result().status(View::APART_IN_BATCH);
         }
         let source = Source::Live(Box::new(done));
         Tried { candidate, summary, inspection, source }

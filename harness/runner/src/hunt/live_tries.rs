@@ -2,7 +2,7 @@
 //! real machine may seldom have the timing that a failure needs.
 
 use tribunal_engine::RunFolder;
-use tribunal_history::Status;
+use tribunal_history::{Status, View};
 use tribunal_reports::hunt::LiveTries;
 
 use super::RunningHunt;
@@ -66,7 +66,7 @@ impl RunningHunt<'_> {
         // As in `replay`: one checker has several names for the effects of one bug.
         let is_same = |it: &FailureKind| !it.is_expected && it.checker == kind.checker;
         let is_same = timed_failures(&done.trial).iter().any(|it| is_same(&it.0));
-        let status = done.status_apart_in_batch();
+        let status = done.result().status(View::APART_IN_BATCH);
         let count = match status {
             Status::Invalid if is_same => &mut tries.same,
             Status::Invalid => &mut tries.other,

@@ -83,12 +83,12 @@ pub(super) fn repeat(
                 .push("perhaps the end, as known findings stop no run".into());
         }
     }
-    if ends_test(done.status_apart(), &done.trial) {
+    if ends_test(&done.result(), &done.trial) {
         let line = run_log::append_run(context, settings, &done);
         repeated.failed = Some((done, line));
     } else {
         discard(context, &done.trial.run_id);
-        repeated.known = Some(done).filter(|it| it.known_status(false).is_some());
+        repeated.known = Some(done).filter(|it| it.result().has_only_known());
     }
     Ok(Some(repeated))
 }

@@ -1,7 +1,7 @@
 //! Performs and counts the runs of a regression test.
 
 use tribunal_history::{
-    Check, EventKind, GateKind, Record, RunLine, RunState, Status, Trial, Verdict,
+    Check, EventKind, GateKind, Record, RunLine, RunResult, RunState, Status, Trial, Verdict, View,
 };
 use tribunal_reports::known::ListedFinding;
 
@@ -13,7 +13,7 @@ use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
 use crate::parallel::Pool;
 use crate::plan::PreparedTest;
-use crate::run::known::{apart_from_known, unsearched};
+use crate::run::known::unsearched;
 use crate::run::sim_summary::summarize;
 use crate::run::{FinishedRun, SimSummary, attempt_with, repeat_simulation, run_log};
 use crate::settings::Settings;
@@ -32,12 +32,11 @@ pub(super) struct Runs {
     pub(super) known: Vec<ListedFinding>,
 }
 
-/// Whether a run with this status ends its test.
-pub(super) fn ends_test(status: Status, trial: &Trial) -> bool {
-    let apart = apart_from_known(trial);
-    let trial = apart.as_ref().unwrap_or(trial);
+/// Whether a run ends its test.
+pub(super) fn ends_test(result: &RunResult<'_>, trial: &Trial) -> bool {
+    let status = result.status(View::APART);
     !matches!(status, Status::Valid | Status::Unknown | Status::Interrupted)
-        || trial.forbidden_violations().next().is_some()
+        || result.has_new_violation()
         // Runs without the known violation say nothing about what it hides.
         || status == Status::Unknown && unsearched(trial).is_some()
 }
@@ -74,7 +73,7 @@ impl Runs {
                 return Ok(None);
             } else if let Some(ended) = pool.wait() {
                 let (done, number) = (ended.result?, self.made.wrapping_add(1));
-                if ends_test(done.status_apart(), &done.trial) {
+                if ends_test(&done.result(), &done.trial) {
                     self.made = number;
                     let line = run_log::append_run(context, settings, &done);
                     return Ok(Some((done, line)));
@@ -82,10 +81,10 @@ impl Runs {
                 discard(context, &done.trial.run_id);
                 // The next hunt repeats a run that was cut short.
                 if !counter.is_interrupted() {
-                    let new = if done.known_status(false).is_some() { " new" } else { "" };
+                    let new = if done.result().has_only_known() { " new" } else { "" };
                     let of = self.needed.max(number);
                     context.say(format!("[{number:>3}/{of}]  no{new} violation"));
-                    self.add(done.trial, &done.record);
+                    self.add(&done.trial, &done.record);
                 }
             }
         }
@@ -103,20 +102,15 @@ impl Runs {
             if counter.is_interrupted() {
                 return None;
             }
-            if !ends_test(
-                Status::of_trial(
-                    apart_from_known(&simulated.trial).as_ref().unwrap_or(&simulated.trial),
-                ),
-                &simulated.trial,
-            ) {
-                self.add(simulated.trial, &simulated.record);
+            if !ends_test(&RunResult::of(&simulated.trial), &simulated.trial) {
+                self.add(&simulated.trial, &simulated.record);
                 return None;
             }
         }
         Some(prepared)
     }
 
-    fn add(&mut self, trial: Trial, record: &Record) {
+    fn add(&mut self, trial: &Trial, record: &Record) {
         self.made = self.made.wrapping_add(1);
         let gate = trial.gates.iter().find(|gate| !gate.shared && gate.has_failed());
         // Correct nodes may answer none of the few operations of a script.

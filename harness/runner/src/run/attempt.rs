@@ -10,7 +10,8 @@ use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
 use tribunal_engine::{Evidence, Progress, RunFolder, RunOutput, Stall, StoreError, drive_fitted};
 use tribunal_history::{
-    Finding, Plan, PlanFile, Record, RunState, Status, StoredTrace, TestFile, Trial,
+    Finding, Plan, PlanFile, Record, RunResult, RunState, Status, StoredTrace, TestFile, Trial,
+    View,
 };
 use tribunal_reports::accepted_junit;
 
@@ -87,7 +88,7 @@ pub(crate) fn attempt_once(
     if position.is_some() {
         super::world::announce_repetition(&context, &done.trial, is_batch);
     }
-    let status = if is_batch { done.status_in_batch() } else { done.status() };
+    let status = done.result().status(View { in_batch: is_batch, ..View::ALONE });
     let is_discarded = is_batch && !settings.batch.keep_all && done.status() == Status::Valid;
     if owns_nodes
         && !is_discarded
@@ -229,7 +230,7 @@ fn perform_simulated(
         record.messages = sim::messages(folder, prepared, (&trial, &record), interrupts);
         crate::run::causes::note_applied_twice(&mut trial, &record, prepared);
         // A batch with many failures would spend most of its time on these experiments.
-        if is_first_failure && super::known::apart_from_known(&trial).is_none() {
+        if is_first_failure && !RunResult::of(&trial).has_only_known() {
             trial.removals = crate::run::causes::removals(prepared, &trial, &record, interrupts);
         }
     }

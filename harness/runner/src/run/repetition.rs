@@ -10,10 +10,10 @@ use tribunal_engine::{RunFolder, give_verdict, set_expected_apart};
 use tribunal_history::known::Sighting;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
-    Check, Finding, GateKind, Nanos, Phase, Record, RunState, Status, Trial, Verdict,
+    Check, Finding, GateKind, Nanos, Phase, Record, RunState, Status, Trial, Verdict, View,
 };
 
-use super::known::{Comparer, apart_from_known, go_past_known, has_entries};
+use super::known::{Comparer, go_past_known, has_entries};
 use super::recovery::{Patience, is_obstacle};
 use super::{FinishedRun, attempt_once};
 use crate::context::Context;
@@ -48,15 +48,18 @@ impl Question {
         if done.unsaved.is_some() || trial.health.iter().any(is_obstacle) {
             None
         } else if !done.has_load() {
-            crash_of(&done.record).filter(|_| !has_violation(done)).map(|_| Question::Start)
-        } else if done.status_apart() != Status::Unknown {
+            crash_of(&done.record)
+                .filter(|_| !done.result().has_new_violation())
+                .map(|_| Question::Start)
+        } else if done.result().status(View::APART) != Status::Unknown {
             None
         } else if failed.contains(&GateKind::NoStall) {
             Some(Question::Stall)
         } else {
             let has_served = done.record.history.calls().iter().any(|it| it.result().is_some());
-            let can_decide =
-                has_served && !failed.contains(&GateKind::Claim) && !has_violation(done);
+            let can_decide = has_served
+                && !failed.contains(&GateKind::Claim)
+                && !done.result().has_new_violation();
             (can_decide && failed.iter().any(GateKind::is_of_recovery))
                 .then_some(Question::Recovery)
         }
@@ -77,7 +80,7 @@ impl Question {
     /// Whether this repetition makes further ones needless.
     fn is_answered_by(self, first: &FinishedRun, again: &FinishedRun) -> bool {
         match self {
-            Question::Stall => again.status_apart() == Status::Invalid,
+            Question::Stall => again.result().status(View::APART) == Status::Invalid,
             Question::Start => again.has_load(),
             // After a quick recovery, time was not what the first run lacked.
             Question::Recovery => {
@@ -86,7 +89,7 @@ impl Question {
                     Some(_) => time_without_service(again),
                     None => recovery_time(&again.trial),
                 };
-                again.status_apart() == Status::Invalid
+                again.result().status(View::APART) == Status::Invalid
                     || again.trial.forbidden_violations().any(|it| it.checker == RECOVERY)
                     || took.times(2) >= again.trial.plan.recovery_limit
                         && Question::of(again) != Some(Question::Stall)
@@ -180,7 +183,7 @@ fn repeating(
     }
     if question == Question::Recovery
         && !is_answered
-        && runs.iter().any(|it| it.status_apart_in_batch() == Status::Valid)
+        && runs.iter().any(|it| it.result().status(View::APART_IN_BATCH) == Status::Valid)
     {
         doubt_recovery(&mut runs[0]);
         compare_late(context, &mut runs[0]);
@@ -208,14 +211,14 @@ fn conclude(
 ) -> FinishedRun {
     let count = runs.len();
     let first = |is_meant: &dyn Fn(&FinishedRun) -> bool| runs.iter().position(is_meant);
-    let chosen = first(&|it| it.status_apart() == Status::Invalid)
-        .or_else(|| first(&has_violation))
+    let chosen = first(&|it| it.result().status(View::APART) == Status::Invalid)
+        .or_else(|| first(&|it| it.result().has_new_violation()))
         .or_else(|| first(&|it| it.status() == Status::Interrupted))
         .unwrap_or(if is_answered { count - 1 } else { 0 });
     let verdicts: Vec<String> = runs.iter().map(|it| it.trial.verdict.to_string()).collect();
     let mut done = runs.remove(chosen);
     for other in runs {
-        if apart_from_known(&other.trial).is_some() {
+        if other.result().has_only_known() {
             note_known(context, &mut done.trial, &other);
         }
         // The ledger of a broken run may name things that are left to remove.
@@ -319,11 +322,6 @@ impl FinishedRun {
             || self.trial.gates.iter().any(lacks_recovery)
             || crash_of(&self.record).is_some()
     }
-}
-
-/// Whether the run has a violation that is not known.
-fn has_violation(done: &FinishedRun) -> bool {
-    done.trial.forbidden_violations().next().is_some() && apart_from_known(&done.trial).is_none()
 }
 
 /// Time from the end of the load to the end of the final reads.

@@ -2,12 +2,12 @@
 
 use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoreError};
 use tribunal_history::known::{Sighting, mark_unsearched, set_status_apart};
-use tribunal_history::{RunLine, Setting, Status, Trial};
+use tribunal_history::{RunLine, RunResult, Setting, Status, Trial, Verdict, View};
 use tribunal_reports::{Ending, clean, run_line};
 
 use crate::context::Context;
 use crate::run::FinishedRun;
-use crate::run::known::{apart_from_known, unsearched};
+use crate::run::known::unsearched;
 use crate::settings::{Settings, keys};
 use crate::suggestions::rust_call;
 use crate::text::quoted;
@@ -33,15 +33,16 @@ pub(crate) fn line(
     };
     let mut line = run_line(&done.trial, &done.record, ending.clone());
     line.points.extend(Sighting::of_trial(&done.trial).map(Sighting::into_point));
-    if let Some(status) = done.known_status(batch.is_some()) {
+    let result = done.result();
+    if result.has_only_known() {
+        let status = result.status(View { in_batch: batch.is_some(), ..View::APART });
         set_status_apart(&mut line, status);
         if unsearched(&done.trial).is_some() {
             mark_unsearched(&mut line);
         }
         // The known violation is not what fails such a run.
-        let apart = apart_from_known(&done.trial).filter(|_| status != Status::Valid);
-        if let Some(mut apart) = apart {
-            apart.expected.clear();
+        if status != Status::Valid {
+            let apart = without_violations(&done.trial, &result);
             let reason = run_line(&apart, &done.record, ending).sentence;
             line.sentence = clean(&format!("Beside a known finding: {reason}"), 300);
         }
@@ -53,6 +54,18 @@ pub(crate) fn line(
         line.sentence = clean(&format!("{}; but {}", line.sentence, failure.message), 300);
     }
     line
+}
+
+/// Description of a run whose violations are all known, in which reports find its other flaws.
+fn without_violations(trial: &Trial, result: &RunResult<'_>) -> Trial {
+    let mut apart = trial.clone();
+    apart.findings.retain(|finding| finding.verdict != Verdict::Invalid);
+    apart.expected.clear();
+    for (check, gate) in apart.gates.iter_mut().zip(&result.gates) {
+        check.passed = result.gate_result(gate, View::APART).passed();
+    }
+    apart.verdict = result.verdict(View::APART);
+    apart
 }
 
 /// Appends the line of a run that belongs to no batch to the store's log, and returns the line.

@@ -5,17 +5,16 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicU32;
 
-use tribunal_engine::leave_gates_to_batch;
 use tribunal_history::anomalies::FAILED_ASSERTION;
 use tribunal_history::known::{Sighting, is_known};
 use tribunal_history::properties::CONVERGES;
 use tribunal_history::{
     Check, CoverageMark, EventKind, FaultRecord, Finding, Nanos, PartitionTotals, Phase, PhaseSpan,
-    Record, RunState, Seed, Status, Trial, Verdict,
+    Record, RunResult, RunState, Seed, Status, Trial, Verdict, View,
 };
 use tribunal_reports::partition_totals;
 
-use super::known::{apart_from_known, unsearched};
+use super::known::unsearched;
 use super::{FinishedRun, post_run, trial};
 use crate::plan::{PreparedTest, run_options};
 use crate::run::sim;
@@ -99,7 +98,7 @@ pub(crate) fn inspected_summary(
         threshold::measure(&mut trial, &record, None);
         inspect(&trial, &record);
         let SimDetails { marks, trace, lasted, .. } = details;
-        SimSummary { marks, trace: trace.hash(), lasted, ..summarize(trial, &record) }
+        SimSummary { marks, trace: trace.hash(), lasted, ..summarize(&trial, &record) }
     }));
     summary.unwrap_or_else(|_| SimSummary {
         seed: prepared.plan.seed,
@@ -126,7 +125,7 @@ pub(crate) fn inspected_summary(
 }
 
 /// Summary of a judged run, without the figures that only the simulator has.
-pub(crate) fn summarize(mut trial: Trial, record: &Record) -> SimSummary {
+pub(crate) fn summarize(trial: &Trial, record: &Record) -> SimSummary {
     let is_end = |kind| matches!(kind, EventKind::Ok | EventKind::Fail | EventKind::Info);
     let events = record.history.events();
     let agreed =
@@ -135,21 +134,19 @@ pub(crate) fn summarize(mut trial: Trial, record: &Record) -> SimSummary {
     let converged = agreed.and_then(|it| Some(it.at?.since(load?.ended?)));
     let shared_gates: Vec<_> = trial.gates.iter().filter(|gate| gate.shared).cloned().collect();
     let verdict = Some(trial.verdict);
-    let expected = expected_failure_kinds(&trial).into_iter().collect();
-    let apart = apart_from_known(&trial);
-    let is_known = apart.is_some();
-    trial = apart.unwrap_or(trial);
-    leave_gates_to_batch(&mut trial);
+    let expected = expected_failure_kinds(trial).into_iter().collect();
+    let result = RunResult::of(trial);
+    let is_known = result.has_only_known();
     SimSummary {
         is_known,
-        unsearched: unsearched(&trial).filter(|_| is_known).cloned(),
-        sightings: Sighting::of_trial(&trial).collect(),
+        unsearched: unsearched(trial).filter(|_| is_known).cloned(),
+        sightings: Sighting::of_trial(trial).collect(),
         converged,
         partitions: PartitionTotals::default(),
         seed: trial.plan.seed,
-        status: Status::of_trial(&trial),
-        is_missed: threshold::is_missed(&trial),
-        has_violation: trial.forbidden_violations().next().is_some(),
+        status: result.status(View::APART_IN_BATCH),
+        is_missed: result.misses_threshold,
+        has_violation: result.has_new_violation(),
         workload: trial.plan.workload.clone(),
         effective_faults: record.faults.iter().filter(|fault| fault.is_effective()).count(),
         is_cut: trial.state == RunState::Interrupted,

@@ -183,11 +183,6 @@ pub(crate) fn measure(trial: &mut Trial, record: &Record, grades: Option<&Grades
     trial.thresholds = checks;
 }
 
-/// Whether a run missed a threshold.
-pub(crate) fn is_missed(trial: &Trial) -> bool {
-    trial.thresholds.iter().any(|check| check.passed == Some(false))
-}
-
 /// The thresholds of `upper`, after those of `lower` whose figure `upper` does not limit.
 pub(crate) fn overlaid(lower: &[Threshold], upper: &[Threshold]) -> Vec<Threshold> {
     let is_kept = |it: &&Threshold| upper.iter().all(|other| other.figure != it.figure);

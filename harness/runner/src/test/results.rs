@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use tribunal_history::{Record, RunLine, Status, Trial};
+use tribunal_history::{Record, RunLine, Status, Trial, View};
 use tribunal_reports::{Style, batch_table, brief_terminal};
 
 use crate::batch::EndedBatch;
@@ -34,7 +34,7 @@ impl Run {
     /// The verdict, or what else went wrong: an error of the harness, or a missed threshold.
     /// [Known findings](crate::Test::known_findings) do not count.
     pub fn status(&self) -> Status {
-        self.done.status_apart()
+        self.done.result().status(View::APART)
     }
 
     /// Fails the calling test unless the run is valid.

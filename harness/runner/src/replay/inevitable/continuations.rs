@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use tribunal_engine::{RunFolder, leave_gates_to_batch};
-use tribunal_history::{Branch, Exchanges, Finding, Nanos, Record, Status, Trial};
+use tribunal_engine::RunFolder;
+use tribunal_history::{Branch, Exchanges, Finding, Nanos, Record, RunResult, Status, Trial, View};
 use tribunal_world::Looking;
 
 use crate::failure::Failure;
@@ -97,7 +97,7 @@ impl Original<'_> {
             return Err(self.not_repeated(&reason));
         }
         let outcome = second.judge(prepared, &self.counter, |trial, record, folder| {
-            self.outcome(trial, record, folder)
+            self.outcome(&trial, record, folder)
         });
         if self.counter.is_interrupted() {
             return Err(Failure::new(Status::Interrupted, "the search was interrupted", ""));
@@ -105,7 +105,7 @@ impl Original<'_> {
         Ok(outcome)
     }
 
-    fn outcome(&self, mut trial: Trial, record: &Record, folder: &RunFolder) -> Outcome {
+    fn outcome(&self, trial: &Trial, record: &Record, folder: &RunFolder) -> Outcome {
         let Finding { checker, anomaly, .. } = self.violation;
         let is_same = |it: &Finding| it.checker == *checker && it.anomaly == *anomaly;
         // After a later fault the claim may allow the anomaly, which is then not this bug.
@@ -114,9 +114,8 @@ impl Original<'_> {
             false => trial.violations().any(is_same),
         };
         let has_same =
-            has_same && self.crash.iter().all(|it| it.is_in(&trial, record, Some(folder)));
-        leave_gates_to_batch(&mut trial);
-        match Status::of_trial(&trial) {
+            has_same && self.crash.iter().all(|it| it.is_in(trial, record, Some(folder)));
+        match RunResult::of(trial).status(View::IN_BATCH) {
             _ if has_same => Outcome::Same,
             Status::Valid => Outcome::Passed,
             Status::Invalid => Outcome::Other,

@@ -4,7 +4,7 @@ use tribunal_engine::RunFolder;
 use tribunal_history::extent::{Course, extent};
 use tribunal_history::known::{Sighting, is_known};
 use tribunal_history::properties::LINEARIZABLE;
-use tribunal_history::{Nanos, Record, RunPlan, Status, Trial, Verdict};
+use tribunal_history::{Nanos, Record, RunPlan, Status, Trial, Verdict, View};
 
 use super::{Answer, Effort, FailedRun, Oracle, Stopped};
 use crate::clusters::VIRTUAL;
@@ -165,7 +165,7 @@ impl<'a> LiveRuns<'a> {
             return Ok(Some(failed));
         }
         discard(self.context, &done.trial.run_id);
-        match (done.status_apart(), timed_failures(&done.trial).into_iter().next()) {
+        match (done.result().status(View::APART), timed_failures(&done.trial).into_iter().next()) {
             (Status::Invalid, Some((other, _))) => {
                 self.announce(candidate, &format!("fails in another way: {other}"));
                 *self.effort.others.entry(other).or_default() += 1;

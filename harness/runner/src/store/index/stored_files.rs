@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tribunal_engine::PassedLine;
-use tribunal_history::{Nanos, Record, RunLine, RunState, Status as RunResult, Trial};
+use tribunal_history::{Nanos, Record, RunLine, RunState, Status as RunStatus, Trial};
 use tribunal_reports::store_pages::{Status, Subject};
 use tribunal_reports::{CombinationName, Ending, run_line};
 
@@ -72,7 +72,7 @@ impl UnloggedRun {
     /// Summarises the `run.json` of the folder `id`. The history is not read, so counts are 0.
     pub(super) fn parse(id: &str, bytes: &[u8]) -> io::Result<UnloggedRun> {
         let trial = parse_trial(bytes)?;
-        let ending = Ending { exit: RunResult::of_trial(&trial).code(), ..Ending::default() };
+        let ending = Ending { exit: RunStatus::of_trial(&trial).code(), ..Ending::default() };
         let mut line = run_line(&trial, &Record::default(), ending);
         let worst = line.points.first().map(|point| point.words.clone());
         line.sentence = match worst.filter(|words| !words.is_empty()) {
@@ -131,8 +131,8 @@ impl BatchFile {
 
     /// Status by the exit code, which `--fail-on` may have lowered, and by missing runs.
     pub(super) fn status(&self) -> Status {
-        let missing = if self.missing.is_some() { RunResult::Unknown } else { RunResult::Valid };
-        RunResult::of_code(self.exit).merge(missing).into()
+        let missing = if self.missing.is_some() { RunStatus::Unknown } else { RunStatus::Valid };
+        RunStatus::of_code(self.exit).merge(missing).into()
     }
 
     /// Settings of all runs. Those that an old file lacks are from its title, or else `known`.
