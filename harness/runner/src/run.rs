@@ -4,6 +4,7 @@ mod assertions;
 mod attempt;
 mod causes;
 pub(crate) mod claims;
+mod failure_kind;
 mod grades;
 pub(crate) mod known;
 mod live_cluster;
@@ -22,12 +23,14 @@ mod watchdog;
 pub(crate) mod world;
 
 pub(crate) use attempt::attempt_once;
+pub(crate) use failure_kind::{
+    FailureKind, Strictness, expected_failure_kinds, failure_kinds, timed_failures,
+};
 pub use post_run::report_page;
 pub(crate) use recovery::Patience;
 pub(crate) use repetition::{attempt, attempt_with, reproduce};
 pub(crate) use sim_summary::{
-    Examined, FailureKind, Repeated, SimSummary, examine, expected_failure_kinds, failure_kinds,
-    repeat_simulation, sim_summary, timed_failures,
+    Examined, Repeated, SimSummary, examine, repeat_simulation, sim_summary,
 };
 pub use told_roles::told_record;
 

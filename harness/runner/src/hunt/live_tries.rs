@@ -10,7 +10,7 @@ use super::round::QUIET;
 use crate::failure::Failure;
 use crate::parallel::Pool;
 use crate::plan::prepare_from;
-use crate::run::{FailureKind, FinishedRun, reproduce, run_log, timed_failures};
+use crate::run::{FailureKind, FinishedRun, Strictness, reproduce, run_log, timed_failures};
 use crate::settings::Settings;
 use crate::store::stored::StoredRun;
 use crate::store::{discard, find_run};
@@ -63,8 +63,7 @@ impl RunningHunt<'_> {
 
     /// Keeps only the first run with the same failure, and the first with another.
     fn count_try(&self, done: &FinishedRun, kind: &FailureKind, tries: &mut LiveTries) {
-        // As in `replay`: one checker has several names for the effects of one bug.
-        let is_same = |it: &FailureKind| !it.is_expected && it.checker == kind.checker;
+        let is_same = |it: &FailureKind| !it.is_expected && it.is_same(kind, Strictness::Property);
         let is_same = timed_failures(&done.trial).iter().any(|it| is_same(&it.0));
         let status = done.result().status(View::APART_IN_BATCH);
         let count = match status {

@@ -6,7 +6,7 @@ use serde::Serialize;
 use tribunal_history::{Injection, Record, Status, with_thousands};
 
 use super::rate::Rate;
-use crate::run::{FailureKind, FinishedRun, failure_kinds};
+use crate::run::{FailureKind, FinishedRun, Strictness, failure_kinds};
 
 /// Largest number of reasons or failures that a table row lists.
 const LISTED_MAX: usize = 5;
@@ -66,9 +66,10 @@ impl Ending {
 /// Failure among `found` that violates the same promise as a recorded one, if possible with the
 /// same anomaly. On a live cluster, timing decides which anomaly a bug shows first.
 fn same_failure<'a>(found: &'a [FailureKind], recorded: &[FailureKind]) -> Option<&'a FailureKind> {
-    let has_same_checker =
-        |new: &&FailureKind| recorded.iter().any(|old| old.checker == new.checker);
-    found.iter().find(|it| recorded.contains(it)).or_else(|| found.iter().find(has_same_checker))
+    let first_same = |strictness| {
+        found.iter().find(|new| recorded.iter().any(|old| old.is_same(new, strictness)))
+    };
+    first_same(Strictness::Anomaly).or_else(|| first_same(Strictness::Property))
 }
 
 /// Reason why a run was inconclusive: its first failed gate.

@@ -1,19 +1,18 @@
 //! Simulation that writes no files and returns only a summary. Batches perform thousands of them.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicU32;
 
-use tribunal_history::anomalies::FAILED_ASSERTION;
-use tribunal_history::known::{Sighting, is_known};
+use tribunal_history::known::Sighting;
 use tribunal_history::properties::CONVERGES;
 use tribunal_history::{
-    Check, CoverageMark, EventKind, FaultRecord, Finding, Nanos, PartitionTotals, Phase, PhaseSpan,
-    Record, RunResult, RunState, Seed, Status, Trial, Verdict, View,
+    Check, CoverageMark, EventKind, FaultRecord, Nanos, PartitionTotals, Phase, PhaseSpan, Record,
+    RunResult, RunState, Seed, Status, Trial, Verdict, View,
 };
 use tribunal_reports::partition_totals;
 
+use super::failure_kind::{FailureKind, expected_failure_kinds, timed_failures};
 use super::known::unsearched;
 use super::{FinishedRun, post_run, trial};
 use crate::plan::{PreparedTest, run_options};
@@ -195,44 +194,6 @@ impl SimSummary {
     }
 }
 
-/// Kind of failure: the checker that found it and its anomaly.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct FailureKind {
-    /// Whether the system's claim allows the violation.
-    pub(crate) is_expected: bool,
-    pub(crate) checker: String,
-    pub(crate) anomaly: String,
-}
-
-impl FailureKind {
-    /// Kind of failure of a finding.
-    fn of(finding: &Finding) -> FailureKind {
-        let Finding { checker, anomaly, .. } = finding.clone();
-        FailureKind { is_expected: false, checker, anomaly }
-    }
-
-    /// Whether an assertion inside the system has failed.
-    pub(crate) fn is_assertion(&self) -> bool {
-        self.anomaly == FAILED_ASSERTION
-    }
-
-    /// Whether the failure concerns the recovery after the load, not the load itself.
-    pub(crate) fn is_about_recovery(&self) -> bool {
-        self.anomaly == tribunal_engine::PROGRESS
-    }
-}
-
-impl fmt::Display for FailureKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let FailureKind { is_expected, checker, anomaly } = self;
-        f.write_str(checker)?;
-        if !anomaly.is_empty() {
-            write!(f, ": {anomaly}")?;
-        }
-        if *is_expected { f.write_str(" (expected)") } else { Ok(()) }
-    }
-}
-
 /// Result of repeating a simulation.
 pub(crate) struct Repeated {
     /// Description with the findings and the verdict.
@@ -253,22 +214,9 @@ pub(crate) fn repeat_simulation(prepared: &PreparedTest, interrupts: &AtomicU32)
     Repeated { trial, record, details }
 }
 
-/// Kinds of failure of a run, in order of its findings.
-pub(crate) fn failure_kinds(trial: &Trial) -> Vec<FailureKind> {
-    let bad = trial.findings.iter().filter(|finding| finding.verdict == Verdict::Invalid);
-    bad.map(FailureKind::of).collect()
-}
-
-/// Kinds of violation that the system's claim allows.
-pub(crate) fn expected_failure_kinds(trial: &Trial) -> Vec<FailureKind> {
-    let expected = trial.expected.iter();
-    expected.map(|it| FailureKind { is_expected: true, ..FailureKind::of(&it.finding) }).collect()
-}
-
 /// Kinds of failure and the record of a simulation.
 pub(crate) struct Examined {
-    /// Kinds of failure, each once, in order of time; those without a time come last. Violations
-    /// that the system's claim allows follow after all others.
+    /// Kinds of failure, in the order of [`timed_failures`].
     pub failing: Vec<FailureKind>,
     /// Time of the first failure of each kind, since the start of the load.
     times: Vec<Option<Nanos>>,
@@ -294,23 +242,6 @@ pub(crate) fn examine(prepared: &PreparedTest, interrupts: &AtomicU32) -> Examin
     let Repeated { trial, record, details } = repeat_simulation(prepared, interrupts);
     let (failing, times) = timed_failures(&trial).into_iter().unzip();
     Examined { failing, times, record, phases: trial.phases, events: details.events }
-}
-
-/// Kinds of failure in the order of [`Examined::failing`], each with its first time since the start
-/// of the load. Leaves out known findings, so that no hunt and no shrinking slips to one.
-pub(crate) fn timed_failures(trial: &Trial) -> Vec<(FailureKind, Option<Nanos>)> {
-    let load = trial.phases.iter().find(|span| span.phase == Phase::Load).map(|span| span.began);
-    let kinds = failure_kinds(trial).into_iter().chain(expected_failure_kinds(trial));
-    let new = trial.violations().zip(kinds).filter(|(it, _)| !is_known(it));
-    let mut bad: Vec<_> = new.map(|(it, kind)| (it.at, kind)).collect();
-    bad.sort_by_cached_key(|(at, kind)| (kind.is_expected, at.unwrap_or(Nanos::MAX)));
-    let mut failures = Vec::new();
-    for (at, kind) in bad {
-        if !failures.iter().any(|(known, _)| *known == kind) {
-            failures.push((kind, at.map(|at| at.since(load.unwrap_or_default()))));
-        }
-    }
-    failures
 }
 
 #[cfg(test)]

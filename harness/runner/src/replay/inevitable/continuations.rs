@@ -14,6 +14,7 @@ use crate::parallel::{STACK_BYTES, no_thread};
 use crate::plan::PreparedTest;
 use crate::run::known::CrashMessage;
 use crate::run::world::{NOT_REPEATED_HELP, WorldFile};
+use crate::run::{FailureKind, Strictness};
 use crate::store::repetitions;
 use crate::store::stored::StoredRun;
 use crate::text::without_controls;
@@ -106,8 +107,8 @@ impl Original<'_> {
     }
 
     fn outcome(&self, trial: &Trial, record: &Record, folder: &RunFolder) -> Outcome {
-        let Finding { checker, anomaly, .. } = self.violation;
-        let is_same = |it: &Finding| it.checker == *checker && it.anomaly == *anomaly;
+        let target = FailureKind::of(self.violation);
+        let is_same = |it: &Finding| FailureKind::of(it).is_same(&target, Strictness::Anomaly);
         // After a later fault the claim may allow the anomaly, which is then not this bug.
         let has_same = match self.stored.trial.forbidden_violations().any(is_same) {
             true => trial.forbidden_violations().any(is_same),

@@ -3,7 +3,6 @@
 use tribunal_engine::RunFolder;
 use tribunal_history::extent::{Course, extent};
 use tribunal_history::known::{Sighting, is_known};
-use tribunal_history::properties::LINEARIZABLE;
 use tribunal_history::{Nanos, Record, RunPlan, Status, Trial, Verdict, View};
 
 use super::{Answer, Effort, FailedRun, Oracle, Stopped};
@@ -15,7 +14,8 @@ use crate::parallel::{Ended, Pool};
 use crate::plan::{PreparedTest, prepare_from};
 use crate::run::known::CrashMessage;
 use crate::run::{
-    FailureKind, FinishedRun, expected_failure_kinds, failure_kinds, reproduce, timed_failures,
+    FailureKind, FinishedRun, Strictness, expected_failure_kinds, failure_kinds, reproduce,
+    timed_failures,
 };
 use crate::settings::Settings;
 use crate::store::discard;
@@ -53,12 +53,14 @@ pub(in crate::shrink) fn failure_in(
     record: &Record,
     target: &FailureKind,
 ) -> Option<FailedRun> {
-    // Timing decides by which anomaly one bug first breaks linearizability. A world keeps the
-    // best of several tries, and would slip to a commoner bug.
-    let is_live = trial.plan.cluster != VIRTUAL;
+    // A world keeps the best of several tries, and would slip to a commoner bug.
+    let strictness = if trial.plan.cluster == VIRTUAL {
+        Strictness::Anomaly
+    } else {
+        Strictness::AnomalyUnlessLinearizable
+    };
     let is_same = |kind: &FailureKind| {
-        (kind.is_expected, &kind.checker) == (target.is_expected, &target.checker)
-            && (kind.anomaly == target.anomaly || is_live && kind.checker == LINEARIZABLE)
+        kind.is_expected == target.is_expected && kind.is_same(target, strictness)
     };
     let kinds = failure_kinds(trial).into_iter().chain(expected_failure_kinds(trial));
     let same = trial.violations().zip(kinds).filter(|(it, kind)| is_same(kind) && !is_known(it));
