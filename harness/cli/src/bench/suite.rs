@@ -11,6 +11,8 @@ use crate::exit::{Exit, Failure};
 const OPERATIONS_MAX: u32 = 50_000_000;
 /// Largest number of clients of a history.
 const CLIENTS_MAX: u32 = 10_000;
+/// Number of values that a generated history can store without a table.
+const VALUES_MAX: u32 = (1 << 31) - 1;
 /// Largest number of rows of a benchmark.
 const ROWS_MAX: usize = 10_000;
 const TOO_MANY: &str = "the flags select more than 10,000 histories; give fewer values";
@@ -62,6 +64,9 @@ fn rows_of(dimensions: &Dimensions, args: &BenchCheckArgs) -> Result<Vec<Row>, F
     }
     if dimensions.keys.iter().any(|count| !(1..=1_000_000).contains(count)) {
         return bad("--keys is out of range; give 1 to 1,000,000");
+    }
+    if dimensions.values.iter().any(|count| *count > VALUES_MAX) {
+        return bad("--values is out of range; give 0 to 2,147,483,647");
     }
     if dimensions.crashed.iter().any(|percent| !(0.0..=50.0).contains(percent)) {
         return bad("--crashed is out of range; give 0 to 50 percent");

@@ -147,3 +147,13 @@ fn a_history_without_a_stale_read_accuses_no_checker() {
         Tribunal::new().call(&[&bench, peer].concat()).exits(0);
     }
 }
+
+#[test]
+fn more_values_than_a_generated_history_can_hold_are_refused() {
+    let bench = |values| {
+        let small = ["bench", "check", "--operations=20", "--clients=2", "--keys=1", "--values"];
+        Tribunal::new().call(&[&small[..], &[values]].concat())
+    };
+    bench("2147483647").exits(0);
+    bench("4294967295").exits(64).prints("--values is out of range");
+}
