@@ -131,11 +131,11 @@ impl Generator for MixGenerator {
         let threads = self.threads.len() as u32;
         let thread = self.threads.get_mut(number as usize)?;
         let slot = thread.random.below(self.keys.count() as u64) as usize;
-        let total: u32 = self.mix.shares.iter().map(|(_function, share)| share).sum();
-        let mut drawn = thread.random.below(u64::from(total)) as u32;
+        let total: u64 = self.mix.shares.iter().map(|(_function, share)| u64::from(*share)).sum();
+        let mut drawn = thread.random.below(total);
         let chosen = self.mix.shares.iter().find(|(_function, share)| {
-            let is_drawn = drawn < *share;
-            drawn = drawn.saturating_sub(*share);
+            let is_drawn = drawn < u64::from(*share);
+            drawn = drawn.saturating_sub(u64::from(*share));
             is_drawn
         });
         let function = chosen.map(|(function, _share)| *function)?;

@@ -376,6 +376,21 @@ fn long_test_a_workload_of_the_folder_is_run_and_checked_again() {
 }
 
 #[test]
+fn shares_of_functions_may_have_any_sum() {
+    if !has_program("python3") {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let folder = new_system(&tribunal);
+    let claim = "# What the system promises";
+    let workload = "[[workload]]\nname = \"halves\"\nobject = \"register\"\n\
+                    functions = { read = 2147483648, write = 2147483648 }\n\n";
+    replace(&folder, "system.toml", claim, &format!("{workload}{claim}"));
+    let planned = run(&tribunal, &folder, &["--workload", "halves", "--dry-run"]);
+    planned.exits(0).prints("read").prints("write");
+}
+
+#[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn long_test_existing_nodes_are_tested_and_keep_running() {
     if !has_program("python3") {
