@@ -157,10 +157,11 @@ fn run_algorithms(
             Attempted::Conflict(Confirmation::Refuted) | Attempted::NoReduction => {
                 Found::Unknown(Doubt::Certificate(name))
             }
-            Attempted::Conflict(Confirmation::TooLarge) => {
-                let what = if (budget.stop)() { Exhausted::Stopped } else { Exhausted::Bytes };
-                Found::Unknown(Doubt::Exhausted(what, None))
+            Attempted::Conflict(Confirmation::TooLarge) if (budget.stop)() => {
+                Found::Unknown(Doubt::Exhausted(Exhausted::Stopped, None))
             }
+            // The search does not try every order of crashed operations, so it may still decide.
+            Attempted::Conflict(Confirmation::TooLarge) => continue,
         };
         let applied = match &found {
             Found::Legal(order) => portfolio.applied_in_order(order),

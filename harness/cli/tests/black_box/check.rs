@@ -301,3 +301,28 @@ fn a_report_covers_a_single_history_only() {
     tribunal.call(&["check", &a, "--report", page]).exits(1);
     assert!(std::fs::read_to_string(page).expect("a page").contains("stale read"));
 }
+
+#[test]
+fn a_conflict_with_too_many_orders_is_left_to_the_search() {
+    // Each crashed cas expects the value of the one before it, so the first read shows them all.
+    const CHAIN: u32 = 16;
+    let operation = |process: u32, function: &str, end: &str, value: String| {
+        let event =
+            |kind| format!("{{:process {process} :type :{kind} :f :{function} :value {value}}}\n");
+        event("invoke") + &event(end)
+    };
+    let check = |last_read: u32| {
+        let mut text = operation(0, "write", "ok", "0".to_owned());
+        for new in 1..=CHAIN {
+            text += &operation(new, "cas", "info", format!("[{} {new}]", new - 1));
+        }
+        for seen in [CHAIN, last_read] {
+            text += &operation(0, "read", "ok", seen.to_string());
+        }
+        let tribunal = Tribunal::new();
+        let file = tribunal.file("chain.edn", &text);
+        tribunal.call(&["check", file.to_str().expect("UTF-8"), "--model=register", "--memory=1"])
+    };
+    check(CHAIN).exits(0);
+    check(1).exits(1).prints("not linearizable");
+}
