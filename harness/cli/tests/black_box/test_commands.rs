@@ -227,3 +227,20 @@ fn long_test_pgbench_survives_power_cuts_only_with_fsync() {
         Ended::of(tribunal.command(&flags).arg("--system").arg(&folder)).exits(exit);
     }
 }
+
+#[test]
+fn faults_wait_for_a_command_that_runs_once() {
+    if !has_worlds() {
+        return;
+    }
+    // It fails if a node has started since its own start.
+    let script =
+        "before=$(cat {shared}/starts); sleep 6; test \"$before\" = \"$(cat {shared}/starts)\"";
+    let commands = [command("solo", script, "when = 'once'\nviolation = [1]")];
+    let flags = ["--cluster=virtual", "--workload=solo", "--nemesis=kill", "--time-limit=6s"];
+    for rate in ["--rate=1", "--rate=2"] {
+        let tribunal = Tribunal::new();
+        let ended = Ended::of(run(&tribunal, &commands, &flags).arg(rate));
+        ended.exits(1).prints("Command 'solo'");
+    }
+}

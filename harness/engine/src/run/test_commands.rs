@@ -18,10 +18,12 @@ impl Run {
     }
 
     /// Whether drawn faults wait for the end of the first command. Until the system has served, a
-    /// run would not wait for its recovery from them.
+    /// run would not wait for its recovery from them. A command that runs once must meet the
+    /// faults, so they wait only for its start.
     pub(super) fn awaits_first_command(&self) -> bool {
         let has_ended = self.counts.ok + self.counts.info > 0;
-        self.faults.has_test_commands && self.generator.can_probe() && !has_ended
+        let is_running = self.threads.next_deadline().is_some();
+        self.faults.has_test_commands && !has_ended && (self.generator.can_probe() || !is_running)
     }
 
     /// Commands that have had an answer, but in no run that began after the last fault.

@@ -16,8 +16,8 @@ pub(super) struct CommandGenerator {
     /// Command of each thread.
     running: Vec<Option<LoadCommand>>,
     /// Thread for the next command. Without turns, the thread that has just ended would always ask
-    /// first, and only its node would be tested.
-    turn: usize,
+    /// first, and only its node would be tested. Any thread may start the first command.
+    turn: Option<usize>,
     required: Vec<Function>,
     probe: Option<Function>,
     random: Random,
@@ -31,11 +31,13 @@ impl CommandGenerator {
         let copies = commands.iter().flat_map(|it| std::iter::repeat_n(*it, it.copies as usize));
         let (mut queue, mut random) = (Vec::from_iter(copies), seed.child("commands").random());
         random.shuffle(&mut queue);
+        // Faults wait only for the first command, and one that runs once must not miss them.
+        queue.sort_by_key(|command| command.when != CommandTime::Once);
         let repeats = |it: &&LoadCommand| matches!(it.when, CommandTime::Load | CommandTime::Alone);
         CommandGenerator {
             queue,
             running: vec![None; threads as usize],
-            turn: 0,
+            turn: None,
             required: commands.iter().map(|it| it.function).collect(),
             probe: commands.iter().find(repeats).map(|it| it.function),
             random,
@@ -74,7 +76,8 @@ impl Generator for CommandGenerator {
     }
 
     fn next(&mut self, thread: u32, _node: NodeId) -> Option<Operation> {
-        let mut turns = (self.turn..self.running.len()).chain(0..self.turn);
+        let turn = self.turn.unwrap_or(thread as usize);
+        let mut turns = (turn..self.running.len()).chain(0..turn);
         let free = turns.find(|it| self.running[*it].is_none())?;
         if free != thread as usize || self.now < self.next_start {
             return None;
@@ -82,7 +85,7 @@ impl Generator for CommandGenerator {
         let command = self.queue.remove(self.due()?);
         self.queue.extend((command.when != CommandTime::Once).then_some(command));
         self.running[free] = Some(command);
-        self.turn = self.random.below(self.running.len() as u64) as usize;
+        self.turn = Some(self.random.below(self.running.len() as u64) as usize);
         self.next_start = self.now + START_INTERVAL;
         Some(operation(command.function, &mut self.random))
     }
