@@ -230,3 +230,10 @@ fn long_test_a_timeout_below_the_round_trip_is_no_violation() {
     let args: Vec<&str> = command.split(' ').collect();
     Tribunal::new().call(&args).exits(2).prints("every node ok after the last heal ✗");
 }
+
+#[test]
+fn gossip_with_a_long_period_gets_time_to_converge() {
+    let line = "run --cluster sim --system gossip --workload g-counter --seed 1 --nemesis none \
+                --time-limit 2s --option period-ms=20000";
+    Tribunal::new().call(&line.split(' ').collect::<Vec<_>>()).exits(0);
+}

@@ -1,4 +1,4 @@
-//! Recovery limit of a simulation with `--swarm`.
+//! Recovery limit that suits the timers of our own nodes.
 
 use tribunal_history::{Nanos, Object, Plan};
 use tribunal_nodes::Config;
@@ -7,25 +7,40 @@ use super::SettingSources;
 use crate::clusters::SIM;
 use crate::system::SystemUnderTest;
 
-/// Raises the recovery limit of a simulation with `--swarm` to the bound of the *progress* check,
-/// because the swarm may draw long timeouts. A limit given with `--recovery-limit` stays.
+/// Number of periods within which gossip reaches every node.
+const GOSSIP_PERIODS: u64 = 20;
+
+/// Raises the recovery limit where the timers of our nodes need more time: a simulation with
+/// `--swarm` may draw long timeouts, and gossip may have a long period. A limit given with
+/// `--recovery-limit` stays.
 pub(super) fn raise_limit(
     sources: &mut SettingSources<'_>,
     plan: &mut Plan,
     system: &dyn SystemUnderTest,
 ) {
-    let may_raise = sources.drawn.is_some() && sources.settings.recovery_limit.is_none();
     // The kind of object does not affect the timeouts.
     let Some(config) = system.config(plan, Object::Map) else { return };
-    let bound = progress_bound(&config);
-    if !may_raise || plan.cluster != SIM || bound <= plan.recovery_limit {
+    if sources.settings.recovery_limit.is_some() {
+        return;
+    }
+    if sources.drawn.is_some() && plan.cluster == SIM {
+        raise_to(progress_bound(&config), "seed", sources, plan);
+    }
+    // A stored plan has the limit that its run had.
+    if sources.stored().is_none() {
+        raise_to(config.gossip.period.times(GOSSIP_PERIODS), "default", sources, plan);
+    }
+}
+
+fn raise_to(bound: Nanos, origin: &str, sources: &mut SettingSources<'_>, plan: &mut Plan) {
+    if bound <= plan.recovery_limit {
         return;
     }
     plan.recovery_limit = bound;
     let mut settings = sources.decided.iter_mut();
     if let Some(setting) = settings.find(|setting| setting.name == "recovery-limit") {
         setting.value = describe(bound);
-        setting.origin = "seed".into();
+        setting.origin = origin.into();
     }
 }
 
