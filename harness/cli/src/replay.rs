@@ -10,7 +10,7 @@ use tribunal_runner::unstable::{ReplaySettings, Settings, find_inevitable, look,
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
-use crate::{output, project};
+use crate::{output, project, unoptimised};
 use args::TargetsOf;
 
 /// Runs `tribunal replay`.
@@ -50,6 +50,7 @@ pub(crate) fn command(cli: &Cli, args: &ReplayArgs) -> Result<Exit, Failure> {
                 None => replay(&context, &settings, name),
             }
         });
+        unoptimised::note_if_slow();
         let exit = match replayed {
             Err(failure) if args.runs.len() == 1 => return Err(failure),
             Err(failure) => {

@@ -77,3 +77,13 @@ fn only_a_large_history_has_a_note() {
     assert_eq!(notes(&check(0)), 0);
     assert_noted(check(4096));
 }
+
+#[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn long_test_a_long_simulation_and_its_replay_have_a_note() {
+    let tribunal = Tribunal::new();
+    assert_noted(
+        tribunal.call(&["run", "--cluster=sim", "--seed=1", "--time-limit=400s"]).exits(0),
+    );
+    assert_noted(tribunal.call(&["replay", "latest"]).exits(0));
+}
