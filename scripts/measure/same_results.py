@@ -14,6 +14,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -27,8 +28,8 @@ HUNTED_BUGS = ["none", "read.local_leader", "session.none", "wal.ack_before_fsyn
 
 # The date is part of the names of runs and batches.
 DATE = re.compile(r"\d{4}-\d\d-\d\dT\d\d[-:]\d\d[-:]\d\d(\.\d+)?Z")
-# Keys of JSON whose values depend on the machine's speed or on the program's file.
-UNSTEADY_KEYS: set[str] = set()
+# Paths in the JSON whose values depend on the clock.
+UNSTEADY = re.compile(r"\.time|\.took|.*\.(duration|seconds|last_failed)")
 
 
 @dataclass(frozen=True)
@@ -63,16 +64,18 @@ def seeded_cases(program: Path, seed: int) -> Iterator[Case]:
         yield Case([*words, "--seed", str(seed), "--jobs", JOBS[number % len(JOBS)]])
     for bug in HUNTED_BUGS:
         for jobs in JOBS:
-            hunt = f"hunt --bug {bug} --runs 64 --live-runs 0 --shrink-budget 0 --jobs {jobs}"
-            yield Case([*hunt.split(), "--time-limit", "5s", "--seed", str(seed)])
+            hunt = f"hunt --bug {bug} --runs 128 --shrink-budget 0 --jobs {jobs}"
+            yield Case([*hunt.split(), "--seed", str(seed)])
 
 
-def steady(value: object) -> object:
-    """A JSON value without its unsteady keys."""
+def steady(value: object, path: str = "") -> object:
+    """A JSON value without its unsteady parts."""
     if isinstance(value, dict):
-        return {key: steady(it) for key, it in value.items() if key not in UNSTEADY_KEYS}
+        paths = {key: f"{path}.{key}" for key in value}
+        kept = {key: it for key, it in paths.items() if not UNSTEADY.fullmatch(it)}
+        return {key: steady(value[key], it) for key, it in kept.items()}
     if isinstance(value, list):
-        return [steady(it) for it in value]
+        return [steady(it, path) for it in value]
     return value
 
 
@@ -123,14 +126,18 @@ def main() -> int:
     if not cases:
         parser.error(f"no command contains {options.only!r}")
     different = 0
+    endings: Counter[str] = Counter()
     with tempfile.TemporaryDirectory() as scratch:
         for case in cases:
             before, after = (result(program, case, Path(scratch)) for program in programs)
+            endings[before[0]] += 1
             if before != after:
                 different += 1
                 print(f"differs: tribunal {shlex.join(case.arguments)}")
                 lines = difflib.unified_diff(before, after, "before", "after", n=1, lineterm="")
                 print(*list(lines)[:DIFFERENT_LINES_MAX], sep="\n", flush=True)
+    for ending, count in sorted(endings.items()):
+        print(f"{ending}: {count} commands")
     print(f"{different} of {len(cases)} commands have different results")
     return 1 if different else 0
 
