@@ -32,6 +32,9 @@ pub(super) struct Forms<'a> {
     pub(super) invalid: Option<Box<SyntaxProblem>>,
 }
 
+/// Largest number of nested objects that are read by recursion. Deeper ones are skipped like lists.
+const OBJECTS_MAX: u32 = 64;
+
 /// An open list or map.
 #[derive(Clone, Copy)]
 struct Frame {
@@ -58,12 +61,19 @@ impl<'a> Forms<'a> {
 
     /// Returns the next significant token. Skips forms that `#_` discards, and ignores tags.
     pub(super) fn token(&mut self) -> Result<Token, ReadFailure> {
+        self.token_in_objects(0)
+    }
+
+    /// As [`Forms::token`], inside this number of printed objects.
+    fn token_in_objects(&mut self, objects: u32) -> Result<Token, ReadFailure> {
         let (mut discards, mut is_tagged) = (0_u32, false);
         loop {
             let token = self.lexer.next(&mut self.source, &mut self.text)?;
             match token {
                 Token::Discard => discards += 1,
-                Token::Object if discards == 0 => return self.object(),
+                Token::Object if discards == 0 && objects < OBJECTS_MAX => {
+                    return self.object(objects + 1);
+                }
                 Token::Tag | Token::Object => is_tagged = true,
                 Token::End | Token::Close(_) if discards > 0 || is_tagged => {
                     return Err(match token {
@@ -82,15 +92,15 @@ impl<'a> Forms<'a> {
 
     /// Reads an object that was printed as `[class address content]`. Its value is the content if
     /// that is text without the address; otherwise the object has no value.
-    fn object(&mut self) -> Result<Token, ReadFailure> {
+    fn object(&mut self, objects: u32) -> Result<Token, ReadFailure> {
         let mark = self.source.marked();
-        let first = self.token()?;
+        let first = self.token_in_objects(objects)?;
         if !matches!(first, Token::Open { closes: b']', .. }) {
             return Ok(first);
         }
         let (mut parts, mut address, mut content) = (0, String::new(), None);
         loop {
-            let token = self.token()?;
+            let token = self.token_in_objects(objects)?;
             match token {
                 Token::Close(b']') => break,
                 Token::Int(number) if parts == 1 => address = format!("@{number:x}"),

@@ -142,6 +142,10 @@ fn nesting_is_limited_without_recursion() {
     // Skipped values may be nested more deeply.
     let text = format!("{{:type :invoke :f :read :process 0 :x {}}}", nested(200_000));
     assert!(strictly(text.as_bytes()).is_ok());
+    let objects = "#object[".repeat(200_000) + &"]".repeat(200_000);
+    assert!(convert_edn(&objects).is_err());
+    let text = format!("{{:type :invoke :f :read :process 0 :x {objects}}}");
+    assert!(strictly(text.as_bytes()).is_ok());
     let many = format!("{}{} 7", "#_".repeat(100_000), " 1".repeat(100_000));
     assert_eq!(convert_edn(&many).as_deref(), Ok("7"));
 }
