@@ -49,6 +49,9 @@ impl World {
                 Some(Stop::CallEdge) if self.passes_edge(id) => {}
                 Some(stop) => return stop,
                 None if !self.may_go_on() => break,
+                // After a kill from outside, our last resume may have taken the thread past its
+                // stop at the exit. The kernel reports a main thread only after all the others.
+                None if Activity::of(id).is_some_and(|it| it.is_zombie) => return Stop::Exiting,
                 // The controller may wait for the outside, and does not spin.
                 None if look == 0 || self.thread(id).is_controller => {}
                 None => {

@@ -34,6 +34,7 @@ impl Fields {
 pub(super) struct Activity {
     pub(super) is_running: bool,
     pub(super) is_asleep: bool,
+    pub(super) is_zombie: bool,
     /// Processor time so far.
     pub(super) used: Duration,
 }
@@ -46,6 +47,7 @@ impl Activity {
         Some(Activity {
             is_running: fields[0] == "R",
             is_asleep: matches!(fields[0], "S" | "D"),
+            is_zombie: fields[0] == "Z",
             used: Duration::from_millis(10 * hundredths),
         })
     }
