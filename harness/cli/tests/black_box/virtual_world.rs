@@ -208,6 +208,26 @@ fn nothing_survives_the_kill_of_a_controller() {
 }
 
 #[test]
+fn a_kill_between_two_steps_of_the_supervisor_ends_the_run() {
+    let is_stopped = |process: u32| {
+        let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
+        status.contains("stopped)") || status.contains("tracing stop)")
+    };
+    let pid = |process: u32| Pid::from_raw(process.cast_signed());
+    // The supervisor may be stopped anywhere, and only most places lead to the race.
+    for _attempt in 0..3 {
+        let Some(subject) = Subject::new("pass") else { return };
+        let run = subject.start();
+        let [_keeper, supervisor, controller, ..] = descendants(run.id())[..] else { panic!() };
+        kill(pid(supervisor), Signal::SIGSTOP).unwrap();
+        wait_until("the supervisor stops", || is_stopped(supervisor));
+        kill(pid(controller), Signal::SIGKILL).unwrap();
+        wait_until("the controller stops at its exit", || is_stopped(controller));
+        assert_eq!(exit_after(Signal::SIGCONT, supervisor, run), Some(3));
+    }
+}
+
+#[test]
 fn an_interrupted_run_is_judged_and_not_replayed() {
     let Some(subject) = Subject::new("pass") else { return };
     let run = subject.start();

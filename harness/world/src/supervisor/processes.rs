@@ -201,8 +201,13 @@ impl World {
         }
         // Every SIGKILL inside the world goes through `kill_process`.
         if status == libc::SIGKILL {
-            self.fail(format!("{name} was killed from outside, perhaps for lack of memory"));
+            self.fail_killed(&name);
         }
+    }
+
+    /// Ends the world, because something outside it has killed the process of this name.
+    pub(super) fn fail_killed(&mut self, name: &str) {
+        self.fail(format!("{name} was killed from outside, perhaps for lack of memory"));
     }
 
     /// Reaps all threads of a process, and returns its raw status.

@@ -10,11 +10,14 @@ use nix::unistd::Pid;
 use super::World;
 use super::call::Call;
 use super::clock_page::SYSCALL;
+use super::proc_files::Activity;
 use super::turn::NO_CALL;
 use crate::sys::{own_signals, tracing};
 
 /// Real time for which the kernel may keep a thread in one call.
 pub(super) const KERNEL_WAIT_MAX: Duration = Duration::from_secs(60);
+/// Real time after which the kernel has surely reported an ordinary exit.
+const ZOMBIE_WAIT: Duration = Duration::from_secs(2);
 /// Bytes below the stack pointer that a program may use.
 const RED_ZONE: u64 = 128;
 
@@ -97,12 +100,22 @@ impl World {
     /// Waits for a thread that executes only the kernel's code.
     pub(super) fn await_stop(&mut self, id: Pid) -> Stop {
         let since = own_signals::real_time();
-        while own_signals::real_time() < since + KERNEL_WAIT_MAX {
+        let mut is_zombie = false;
+        loop {
             if let Some(stop) = next_stop(id, 0) {
                 return stop;
             }
+            // A main thread that has ended is not reported while other threads are stopped.
+            if is_zombie {
+                self.fail_killed(&self.describe(id));
+                return Stop::Lost;
+            }
+            let waited = own_signals::real_time() - since;
+            if waited >= KERNEL_WAIT_MAX {
+                return self.fail_in_kernel(id);
+            }
+            is_zombie = waited >= ZOMBIE_WAIT && Activity::of(id).is_some_and(|it| it.is_zombie);
         }
-        self.fail_in_kernel(id)
     }
 
     /// Lets a thread run to the next beginning or end of a call.
