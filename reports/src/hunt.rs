@@ -145,7 +145,7 @@ impl HuntReport {
             }
         }
         for finding in shard.findings {
-            match self.findings.iter_mut().find(|it| it.kind == finding.kind) {
+            match self.findings.iter_mut().find(|it| it.is_listed_as(&finding)) {
                 Some(known) => known.absorb(finding),
                 None => self.findings.push(finding),
             }

@@ -72,6 +72,13 @@ fn add(cli: &Cli, run: &str, note: &str, may_hide_others: bool) -> Result<(), Fa
             clean(property, 100)
         ));
     }
+    for title in &addition.vague {
+        output::progress(format!(
+            "warning: other bugs have the same signature as {}, because the node logged no stack \
+             trace. Such runs count as unknown, unless their entries have may-hide-others = true",
+            clean(title, 400)
+        ));
+    }
     Ok(())
 }
 

@@ -107,6 +107,17 @@ impl RunFolder {
     /// # Errors
     /// If the folder exists or the store cannot be written.
     pub fn create(store: &Path, run_id: &str) -> Result<RunFolder, StoreError> {
+        let folder = RunFolder::create_aside(store, run_id)?;
+        point_latest(store, run_id)?;
+        Ok(folder)
+    }
+
+    /// As [`RunFolder::create`], but leaves the link `latest` alone.
+    ///
+    /// # Errors
+    /// If the folder exists or the store cannot be written.
+    #[doc(hidden)]
+    pub fn create_aside(store: &Path, run_id: &str) -> Result<RunFolder, StoreError> {
         let runs = store.join("runs");
         fs::create_dir_all(&runs)
             .map_err(|source| StoreError::write(runs.display().to_string(), source))?;
@@ -114,7 +125,6 @@ impl RunFolder {
         fs::create_dir(&path)
             .map_err(|source| StoreError::write(path.display().to_string(), source))?;
         let path = path.canonicalize().map_err(|source| StoreError::read(&path, source))?;
-        point_latest(store, run_id)?;
         Ok(RunFolder { path })
     }
 

@@ -190,7 +190,7 @@ impl RunningBatch<'_> {
     fn perform(&mut self, interrupt_counter: &InterruptCounter, jobs: u64) -> Option<Failure> {
         let fatal;
         if self.runs_in_parallel {
-            fatal = self.simulate_in_parallel(interrupt_counter, jobs);
+            fatal = self.simulate_in_parallel(interrupt_counter, jobs).err();
             self.conclude_simulated();
         } else {
             fatal = self.run_with_folders(interrupt_counter).err();

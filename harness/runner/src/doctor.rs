@@ -103,7 +103,7 @@ impl Diagnosis {
 /// If a setting is invalid, or the run does not reach its end.
 pub fn diagnose(context: &Context, settings: &Settings) -> Result<Diagnosis, Failure> {
     let (prepared, settings) = prepare(context, settings)?;
-    let done = attempt_once(prepared.clone(), None, &settings, Patience::Planned)?;
+    let done = attempt_once(prepared.clone(), &settings, Patience::Planned)?;
     if let Some(failure) = done.failure {
         return Err(failure);
     }

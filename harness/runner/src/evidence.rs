@@ -2,8 +2,8 @@
 //! judge it by their [`Policy`].
 //!
 //! Only a *conclusive* run gives evidence: it is *invalid*, or *valid* apart from its shared gates.
-//! So a run without recovery or final reads gives none. No evidence outweighs a violation; see
-//! [`FullStatus`](crate::settings::FullStatus).
+//! A run without recovery or final reads gives none, and counts against a pass. No evidence
+//! outweighs a violation; see [`FullStatus`](crate::settings::FullStatus).
 
 mod policy;
 mod repetitions;
@@ -71,6 +71,9 @@ pub(crate) struct Evidence {
     runs: u64,
     #[serde(skip)]
     conclusive: u64,
+    /// Number of runs for which [`SimSummary::is_stuck`] holds.
+    #[serde(skip)]
+    stuck: u64,
     /// Largest number of faults with an effect in a conclusive run.
     #[serde(skip)]
     most_faults: usize,
@@ -99,6 +102,7 @@ impl Evidence {
         let gates = counted_gates(&run.shared_gates, run.status);
         self.add_gates(&gates);
         self.runs += 1;
+        self.stuck += u64::from(run.is_stuck);
         if is_conclusive(run.status) {
             self.conclusive += 1;
             self.most_faults = self.most_faults.max(run.effective_faults);

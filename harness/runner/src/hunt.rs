@@ -19,7 +19,6 @@ mod round;
 mod search;
 mod state;
 mod turns;
-mod worlds;
 
 pub use merge::merge_hunts;
 pub use planned::HuntSettings;
@@ -35,10 +34,11 @@ use crate::context::Context;
 use crate::environment;
 use crate::evidence::HuntPolicy;
 use crate::failure::Failure;
+use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
-use crate::parallel::{Pool, refuse_jobs};
+use crate::parallel::{Deadline, Limits, refuse_jobs};
 use crate::plan::PreparedTest;
-use crate::run::FailureKind;
+use crate::run::Violation;
 use crate::run::claims::warn_of_unknown_anomalies;
 use crate::settings::Settings;
 use crate::store::batch_folder;
@@ -70,7 +70,9 @@ pub fn hunt(
         true => (state_folder.state()?, state_folder.take_memory(context)),
         false => (State::default(), Memory::default()),
     };
-    let (clock, timed) = Clock::new(context, planned.budget);
+    let (clock, quiet) = Clock::new(context, planned.budget);
+    let of_retests = Limits::interrupting_at(clock.began + planned.retest_budget);
+    let (deadline, timed) = Deadline::start(&quiet, of_retests)?;
     let search = Search::new(&timed, &planned.fixed, planned.search_seed(), memory)?;
     // A hunt that does not continue depends on its seed alone.
     let search = if planned.continues { search.with_stored_sizes() } else { search };
@@ -94,6 +96,7 @@ pub fn hunt(
         context,
         planned,
         clock: &clock,
+        deadline: &deadline,
         interrupts,
         report: results::begun(planned, id, &state),
         search,
@@ -127,6 +130,8 @@ struct RunningHunt<'a> {
     context: &'a Context,
     planned: &'a PlannedHunt,
     clock: &'a Clock,
+    /// End of the regression tests, and then of the search.
+    deadline: &'a Deadline,
     /// Interrupts by the user; the end of the budget is none.
     interrupts: InterruptCounter,
     search: Search,
@@ -140,8 +145,8 @@ struct RunningHunt<'a> {
     scope: Scope,
     policy: HuntPolicy,
     counts: Counts,
-    /// Position of each new finding in the report, with its kind and the id of its run.
-    unshrunk: Vec<(usize, FailureKind, String)>,
+    /// Position of each new finding in the report, with its failure and the id of its run.
+    unshrunk: Vec<(usize, Violation, String)>,
     /// Distinct results that count for the hunt, before `--fail-on`.
     statuses: Vec<Status>,
     /// Errors that ended the search, or prevented the saving of a result.
@@ -154,16 +159,13 @@ struct RunningHunt<'a> {
 impl RunningHunt<'_> {
     /// Performs runs until the budget, their number, a finding or an interrupt ends them.
     fn search(&mut self, timed: &Context, first: &PreparedTest) -> Result<(), Failure> {
-        self.clock.interrupt_after(self.planned.budget);
+        self.deadline.set(Limits::interrupting_at(self.clock.began + self.planned.budget));
         let stop = timed.count_interrupts()?;
         self.measure();
         let turns = Turns::new(self.state.next_number, !self.policy.owed.is_empty());
         match self.planned.abilities().runs_in_parallel {
             true => self.search_in_rounds(turns, &stop),
-            false if first.cluster.is_virtual() => {
-                self.search_in_worlds(Pool::new(self.planned.live_jobs, first)?, turns, &stop)
-            }
-            false => self.search_live(Pool::new(self.planned.live_jobs, first)?, turns, &stop),
+            false => self.search_live(first, turns, &stop),
         }
     }
 
@@ -193,9 +195,16 @@ impl RunningHunt<'_> {
         Ok(())
     }
 
-    /// Whether another run may start. `stop` counts the end of the budget too.
-    fn goes_on(&self, stop: &InterruptCounter) -> bool {
-        !self.is_over() && !stop.is_interrupted() && !self.interrupts.is_interrupted()
+    /// Whether another run may start, unless the budget is over.
+    fn wants_more(&self, turns: &Turns) -> bool {
+        !self.is_over() && turns.taken < self.planned.runs && !self.interrupts.is_interrupted()
+    }
+
+    /// Position of the run that follows this many uncounted ones.
+    const fn position(&self, uncounted: usize) -> BatchPosition {
+        let runs = &self.report.runs;
+        let number = runs.made + uncounted as u64 + 1;
+        BatchPosition { number, of: self.planned.runs, failed: runs.invalid }
     }
 
     fn is_over(&self) -> bool {

@@ -2,7 +2,6 @@
 
 mod entry;
 mod file;
-pub(crate) mod message;
 mod nights;
 
 pub use entry::KnownEntry;
@@ -89,6 +88,14 @@ impl KnownFindings {
 
     pub(crate) fn covering(&self, seen: &Signature) -> impl Iterator<Item = &KnownEntry> {
         self.entries.iter().filter(move |entry| entry.covers(seen))
+    }
+
+    /// Whether entries cover a violation, but each may as well be about another bug, and none
+    /// accepts that.
+    pub(crate) fn is_too_vague_for(&self, seen: &Signature) -> bool {
+        let is_vague =
+            |it: &KnownEntry| !it.may_hide_others && it.identity().is_too_vague_for(seen);
+        self.covering(seen).next().is_some() && self.covering(seen).all(is_vague)
     }
 
     /// Entries that would cover a violation if it had passed without damage.

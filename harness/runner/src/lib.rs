@@ -21,7 +21,7 @@
 
 // A module imports only modules that come before it here. A test of the repository checks that.
 //
-// - basics: failure, text, passwords, suggest, input, observer, released, export
+// - basics: failure, text, passwords, suggest, input, observer, released, identity, export
 // - inputs: system, workload, settings, known, clusters, context, suggestions, environment
 // - one run: store, plan, check, run, parallel, doctor, evidence
 // - many runs: regression, shrink, batch, campaign, job, hunt, replay, archive
@@ -39,6 +39,7 @@ mod evidence;
 mod export;
 mod failure;
 mod hunt;
+mod identity;
 mod input;
 mod job;
 mod known;

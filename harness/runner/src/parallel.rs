@@ -1,14 +1,22 @@
-//! Live runs side by side. A live run mostly waits, so one machine has room for several.
+//! Many runs side by side.
 //!
-//! `jobs` says how many runs a test allows, `governor` how many the machine bears now, and [`Pool`]
-//! performs them.
+//! A live run mostly waits, so one machine has room for several. `jobs` says how many runs a test
+//! allows, `governor` how many the machine bears now, and [`Pool`] performs them. The `driver` asks
+//! a command for its runs, and gives it their results. Simulations need only a thread each, which
+//! `ordered` gives them. A `deadline` ends runs of both kinds.
 
+mod deadline;
+mod driver;
 mod governor;
 mod jobs;
+mod ordered;
 mod probe;
 mod run_observer;
 
+pub(crate) use deadline::{Deadline, Limits, MARGIN};
+pub(crate) use driver::{Order, Proposal, Series, drive};
 pub(crate) use jobs::{jobs, refuse_jobs};
+pub(crate) use ordered::Work;
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
@@ -23,8 +31,8 @@ use crate::environment;
 use crate::failure::Failure;
 use crate::observer::interrupts::InterruptCounter;
 use crate::plan::PreparedTest;
-use crate::run::FinishedRun;
-use crate::store::discard;
+use crate::run::{FinishedRun, attempt};
+use crate::settings::Settings;
 use governor::Governor;
 use jobs::Width;
 use probe::Probe;
@@ -33,15 +41,24 @@ use run_observer::RunObserver;
 /// Longest time in [`Pool::wait`].
 const WAIT_MAX: Duration = Duration::from_millis(100);
 /// Stack of a run's thread: that of a main thread.
-pub(crate) const STACK_BYTES: usize = 8 << 20;
+const STACK_BYTES: usize = 8 << 20;
 /// Number of the attempt that has the machine to itself, and is therefore the last.
 const LONE_ATTEMPT: u32 = 3;
 
-type Outcome = Result<FinishedRun, Failure>;
+pub(crate) type Outcome = Result<FinishedRun, Failure>;
+
+/// Answer of a command to the run that it has counted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Flow {
+    GoOn,
+    /// All other runs are needless.
+    Stop,
+}
 
 /// Runs in progress, each with a tag of the caller. Dropping the pool cancels them.
 pub(crate) struct Pool<T> {
     context: Context,
+    settings: Settings,
     width: Width,
     /// Advice for the user, until a second run shows that it matters.
     hint: Option<String>,
@@ -63,7 +80,6 @@ type End = (u64, thread::Result<Outcome>);
 struct Job<T> {
     tag: T,
     prepared: PreparedTest,
-    perform: Arc<dyn Fn(PreparedTest) -> Outcome + Send + Sync>,
     attempt: u32,
 }
 
@@ -81,18 +97,25 @@ pub(crate) struct Ended<T> {
 }
 
 impl<T> Pool<T> {
-    /// Pool for runs like `first`. `jobs` is the value of `--jobs`.
+    /// Pool for runs like `first`. `jobs` is the value of `--jobs`, and `settings` are those of
+    /// [`attempt`].
     ///
     /// # Errors
     /// If that is out of range, or the observer cannot listen for interrupts.
-    pub(crate) fn new(jobs: Option<i64>, first: &PreparedTest) -> Result<Pool<T>, Failure> {
-        let (width, context) = (Width::of(jobs, first)?, first.context.clone());
+    pub(crate) fn new(
+        jobs: Option<i64>,
+        first: &PreparedTest,
+        settings: &Settings,
+    ) -> Result<Pool<T>, Failure> {
+        let width = Width::of(jobs, first)?;
+        let context = first.context.clone();
         let probe = width.adapts.then(|| Probe::start(&context.store)).transpose();
         Ok(Pool {
             control: probe.map_err(|it| no_thread(&it))?.map(|it| (it, Governor::new(width.most))),
             interrupts: Arc::new(context.count_interrupts()?),
             hint: jobs::hint(first).filter(|_| jobs != Some(1)),
             context,
+            settings: settings.clone(),
             width,
             active: Vec::new(),
             postponed: Vec::new(),
@@ -126,17 +149,12 @@ impl<T> Pool<T> {
         self.is_idle() || self.postponed.is_empty() && self.admits()
     }
 
-    /// Starts a run. `perform` is called again if a crowded machine leaves it without a verdict.
-    pub(crate) fn start(
-        &mut self,
-        tag: T,
-        prepared: PreparedTest,
-        perform: impl Fn(PreparedTest) -> Outcome + Send + Sync + 'static,
-    ) {
+    /// Starts a run. It is repeated if a crowded machine leaves it without a verdict.
+    pub(crate) fn start(&mut self, tag: T, prepared: PreparedTest) {
         if let Some(hint) = self.hint.take_if(|_| self.started > 0) {
             self.context.say(hint);
         }
-        self.launch(Job { tag, prepared, perform: Arc::new(perform), attempt: 1 });
+        self.launch(Job { tag, prepared, attempt: 1 });
     }
 
     /// The next run that ends; `None` after a short time, in which the pool may have got room.
@@ -157,7 +175,7 @@ impl<T> Pool<T> {
         }
         // The ledger of a run that is not cleaned up names what is left to remove.
         if let Some(done) = result.ok().filter(is_cleaned_up) {
-            discard(&self.context, &done.trial.run_id);
+            done.discard(&self.context);
         }
         if !observer.is_cancelled() {
             self.context.say("repeating a run that got no verdict while processors were short");
@@ -210,16 +228,19 @@ impl<T> Pool<T> {
 
     fn launch(&mut self, job: Job<T>) {
         self.started += 1;
-        let (id, mut prepared) = (self.started, job.prepared.clone());
+        let id = self.started;
+        let mut prepared = job.prepared.clone();
         let observer = Arc::new(RunObserver::new(&prepared.context, &self.interrupts));
         if self.active.is_empty() {
             observer.show();
         }
         prepared.context.observer = Arc::<RunObserver>::clone(&observer);
-        let (perform, ends) = (Arc::clone(&job.perform), self.ends.0.clone());
+        let settings = self.settings.clone();
+        let ends = self.ends.0.clone();
         let work = move || {
             // The pool outlives its runs, so both sends succeed.
-            let _ = ends.send((id, catch_unwind(AssertUnwindSafe(|| perform(prepared)))));
+            let _ =
+                ends.send((id, catch_unwind(AssertUnwindSafe(|| attempt(prepared, &settings)))));
         };
         if let Err(error) = thread::Builder::new().stack_size(STACK_BYTES).spawn(work) {
             let _ = self.ends.0.send((id, Ok(Err(no_thread(&error)))));
@@ -254,7 +275,7 @@ fn is_cleaned_up(done: &FinishedRun) -> bool {
     !rows.filter(|row| row.name == tribunal_engine::CLEANED_UP).any(Check::has_failed)
 }
 
-pub(crate) fn no_thread(error: &std::io::Error) -> Failure {
+fn no_thread(error: &std::io::Error) -> Failure {
     let help = "lower --jobs, or see `tribunal doctor`";
     Failure::new(Status::Environment, format!("cannot start a thread: {error}"), help)
 }

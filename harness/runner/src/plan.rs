@@ -17,6 +17,7 @@ mod observable;
 mod options;
 mod pods;
 mod prepared_test;
+mod purpose;
 pub(crate) mod recorded;
 mod recovery;
 pub(crate) mod regression_file;
@@ -36,6 +37,7 @@ pub use needed_system::NeededSystem;
 pub(crate) use numbers::whole_number;
 pub use prepared_test::PreparedTest;
 pub(crate) use prepared_test::seed_of_run;
+pub(crate) use purpose::Purpose;
 pub(crate) use recovery::progress_bound;
 pub(crate) use run_options::run_options;
 pub(crate) use schedule::{aimed_spec, fix_faults};
@@ -172,7 +174,7 @@ pub(crate) fn prepare_from(
         shares_gates: false,
         is_blind: false,
         is_checked_briefly: false,
-        is_try: false,
+        purpose: Purpose::Single,
         knows_stale_reads,
         fitting: Fitting::default(),
     };

@@ -2,6 +2,7 @@
 //! returned.
 
 mod exact_run;
+mod own_failure;
 mod runs;
 
 use std::path::Path;
@@ -17,21 +18,24 @@ use crate::context::Context;
 use crate::evidence::{Policy, REPETITIONS_MAX};
 use crate::failure::{Failure, usage};
 use crate::observer::interrupts::InterruptCounter;
-use crate::parallel::{Pool, refuse_jobs};
+use crate::parallel::{Order, Pool, drive, refuse_jobs};
 use crate::plan::regression_file::{Head, Regression};
 use crate::plan::{PreparedTest, batch_flags, read_plan_text, whole_number};
 use crate::run::sim_summary::summarize;
 use crate::run::{FinishedRun, prepare_run};
 use crate::settings::{BatchSettings, FullStatus, Settings};
 use exact_run::{Comparison, Repeated};
-use runs::Runs;
+use runs::{KeptRun, Repetitions, Runs};
+
+const STUCK: &str = "has no result: in a run the system did not recover, or did not answer the \
+                     final reads, which may hide the failure";
 
 /// Result of a regression test.
 #[non_exhaustive]
 pub struct Retested {
     /// *Valid* if the failure did not return although it had its chances.
     pub status: Status,
-    /// The run that ended the test early, with its line in the store's log.
+    /// The run that kept the test from passing, with its line in the store's log.
     pub failed: Option<(FinishedRun, RunLine)>,
     /// The result as text.
     pub sentence: String,
@@ -62,7 +66,14 @@ impl Retested {
 /// # Errors
 /// If the file or a setting is invalid, or a run cannot start.
 pub fn run_regression(context: &Context, settings: &Settings) -> Result<Option<Retested>, Failure> {
-    continue_regression(context, settings, None)
+    let retested = continue_regression(context, settings, None)?;
+    // Runs side by side begin in any order, and suggested commands name the failed one `latest`.
+    if let Some((run, _)) = retested.as_ref().and_then(|it| it.failed.as_ref())
+        && let Err(error) = run.folder.make_latest(&context.store)
+    {
+        context.say(format!("warning: {error}"));
+    }
+    Ok(retested)
 }
 
 /// As [`run_regression`], after these runs of earlier hunts.
@@ -95,29 +106,33 @@ pub(crate) fn continue_regression(
     let single =
         Settings { batch: BatchSettings::default(), stop_on_violation, ..settings.clone() };
     let (mut prepared, single) = prepare_run(context, &single)?;
+    own_failure::uncover(&file.head, &mut prepared);
     // A hunt has checked its own flags.
     if earlier.is_none() {
         refuse_jobs(settings, &prepared)?;
     }
     let earlier = earlier.unwrap_or_default();
-    let pool = Pool::new(settings.batch.jobs, &prepared)?;
+    let pool = Pool::new(settings.batch.jobs, &prepared, &single)?;
     context.say(format!("regression test of {}\n  needs: {}", file.head.failure, file.head.needs));
     let counter = context.count_interrupts()?;
     let (head, mut runs) = (&file.head, Runs::after(earlier.made, asked.max(earlier.needed)));
-    let Some(Repeated { failed, known, comparison }) =
+    let Some(Repeated { failed, passed, comparison }) =
         exact_run::repeat(&file, &prepared, &single)?
     else {
         return search(head, (asked, earlier), runs, pool, (&prepared, &single), &counter)
             .map(Some);
     };
     let mut retested = if let Some(failed) = failed {
-        ended_by_exact_run(failed, &comparison, (asked, earlier))
+        ended_by_exact_run(head, failed, &comparison, (asked, earlier))
     } else {
         let why = format!("its exact run did not decide ({comparison}), so");
         if !counter.is_interrupted() {
             context.say(format!("  {why} it searches; its plan failed in {}", head.failed));
         }
-        known.into_iter().for_each(|it| runs.add_known(summarize(&it.trial, &it.record)));
+        if let Some(done) = passed {
+            runs.add_known(summarize(&done.trial, &done.record));
+            runs.keep_if_stuck(context, &single, done);
+        }
         // The plan's own seed may be that of the exact run.
         prepared.vary_seed(1);
         let mut found = search(head, (asked, earlier), runs, pool, (&prepared, &single), &counter)?;
@@ -131,12 +146,14 @@ pub(crate) fn continue_regression(
 }
 
 fn ended_by_exact_run(
-    (run, line): (FinishedRun, RunLine),
+    head: &Head,
+    (run, line): KeptRun,
     comparison: &Comparison,
     (asked, streak): (u64, Streak),
 ) -> Retested {
     let (status, sentence) = early_end(&line, "its exact run");
-    let sentence = format!("the regression test {sentence} ({comparison})");
+    let other = own_failure::remark_on_other(head, &run);
+    let sentence = format!("the regression test {sentence} ({comparison}){other}");
     let document = json!({ "asked": asked, "made": 1, "run": line.run_id, "exit": status.code() });
     let failed = Some((run, line));
     Retested { status, failed, sentence, document, streak, known: Vec::new(), is_exact: true }
@@ -147,7 +164,7 @@ fn search(
     head: &Head,
     (asked, earlier): (u64, Streak),
     mut runs: Runs,
-    pool: Pool<()>,
+    pool: Pool<u64>,
     (prepared, single): (&PreparedTest, &Settings),
     counter: &InterruptCounter,
 ) -> Result<Retested, Failure> {
@@ -160,10 +177,21 @@ fn search(
         let wanted = left.saturating_sub(runs.evidence.conclusive()).max(1);
         runs.lack(policy(left)).map_or(0, |_| wanted.min(allowed))
     };
-    let failed = runs.perform(pool, (prepared, single), counter, &missing)?;
+    let mut repetitions = Repetitions {
+        runs: &mut runs,
+        prepared,
+        settings: single,
+        stop: counter,
+        missing: &missing,
+    };
+    drive(pool, &mut repetitions, Order::AsEnded, counter).result?;
     let made = runs.made;
-    let (status, mut sentence) = match (&failed, runs.lack(policy(left))) {
-        (Some((_, line)), _) => early_end(line, &format!("run {made}")),
+    let (status, mut sentence) = match (&runs.failed, runs.lack(policy(left))) {
+        (Some((run, line)), _) => {
+            let (status, sentence) = early_end(line, &format!("run {made}"));
+            (status, sentence + &own_failure::remark_on_other(head, run))
+        }
+        _ if runs.stuck.is_some() => (Status::Unknown, STUCK.to_owned()),
         (None, None) if !runs.known.is_empty() => (Status::Valid, "had only known findings".into()),
         (None, None) if made == 1 => (Status::Valid, "passed: no violation in 1 run".into()),
         (None, None) => (Status::Valid, format!("passed: no violation in {made} runs")),
@@ -175,12 +203,18 @@ fn search(
     }
     prepared.context.known.complete(&mut runs.known, &[]);
     sentence.extend(runs.known.iter().map(|it| format!("\n  {}", it.sentence())));
+    if status == Status::Valid {
+        sentence += &own_failure::remark_on_known(head, &runs.known, prepared);
+    }
     let sentence = format!("the regression test {sentence}");
+    let is_stuck = runs.stuck.is_some();
+    let failed = runs.failed.take().or(runs.stuck.take());
     let run = failed.as_ref().map(|(run, _)| &run.trial.run_id);
     let document = json!({ "asked": asked, "made": made, "run": run, "sentence": sentence, "exit": status.code() });
     // Passes count for later hunts only if the failure had its conditions.
     let passed = if runs.lack(policy(1)).is_none() { runs.evidence.conclusive() } else { 0 };
-    let streak = Streak { made, passed: earlier.passed.saturating_add(passed), needed };
+    let passed = if is_stuck { 0 } else { earlier.passed.saturating_add(passed) };
+    let streak = Streak { made, passed, needed };
     Ok(Retested { status, failed, sentence, document, streak, known: runs.known, is_exact: false })
 }
 

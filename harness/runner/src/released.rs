@@ -1,5 +1,6 @@
-//! Translation between the model of faults and plans and the released types and files.
+//! Translation between our types and the released types, files and texts.
 
+pub(crate) mod exit_text;
 pub(crate) mod hunt_steps;
 #[cfg(test)]
 mod plan_tests;

@@ -4,7 +4,6 @@ mod assertions;
 mod attempt;
 mod causes;
 pub(crate) mod claims;
-mod failure_kind;
 mod grades;
 pub(crate) mod known;
 mod live_cluster;
@@ -19,20 +18,19 @@ pub(crate) mod sim;
 pub(crate) mod sim_summary;
 mod told_roles;
 mod trial;
+mod violations;
 mod watchdog;
 pub(crate) mod world;
 
 pub(crate) use attempt::attempt_once;
-pub(crate) use failure_kind::{
-    FailureKind, Strictness, expected_failure_kinds, failure_kinds, timed_failures,
-};
 pub use post_run::report_page;
 pub(crate) use recovery::Patience;
-pub(crate) use repetition::{attempt, attempt_with, reproduce};
-pub(crate) use sim_summary::{
-    Examined, Repeated, SimSummary, examine, repeat_simulation, sim_summary,
-};
+pub(crate) use repetition::attempt;
+pub(crate) use sim_summary::{Repeated, SimSummary, repeat_simulation, sim_summary};
 pub use told_roles::told_record;
+pub(crate) use violations::{
+    FailureKind, JudgedRun, Violation, expected_failure_kinds, failure_kinds,
+};
 
 use std::path::PathBuf;
 
@@ -46,7 +44,7 @@ use crate::plan::{PreparedTest, batch_flags, prepare, with_absolute_paths};
 use crate::run::claims::warn_of_unknown_anomalies;
 use crate::settings::{FullStatus, Settings};
 use crate::store::node_data::DataLimits;
-use crate::store::report_name;
+use crate::store::{discard, report_name};
 
 /// Checks the settings of a single run. Also returns them with absolute paths.
 ///
@@ -72,7 +70,7 @@ pub fn prepare_run(
 pub fn run(context: &Context, settings: &Settings) -> Result<(FinishedRun, RunLine), Failure> {
     let (prepared, settings) = prepare_run(context, settings)?;
     let prepared = world::begin_as_stored(&prepared, &settings).unwrap_or(prepared);
-    let done = attempt_with(prepared, None, &settings)?;
+    let done = attempt(prepared, &settings)?;
     let line = run_log::append_run(context, &settings, &done);
     Ok((done, line))
 }
@@ -83,6 +81,7 @@ pub struct FinishedRun {
     pub trial: Trial,
     /// History, faults and node events.
     pub record: tribunal_history::Record,
+    pub(crate) folder: RunFolder,
     /// Path of the report.
     pub report: PathBuf,
     /// Digest of all events; `None` unless the run is a completed simulation.
@@ -114,10 +113,15 @@ impl FinishedRun {
         result
     }
 
+    /// Removes the run's folder.
+    pub(crate) fn discard(&self, context: &Context) {
+        discard(context, &self.trial.run_id);
+    }
+
     /// Replaces the files that show the run's description, after a change to it. The bundle has
     /// the digest of none of them.
-    pub(crate) fn write_again(&self, folder: &RunFolder) -> Result<(), StoreError> {
-        let FinishedRun { trial, record, .. } = self;
+    pub(crate) fn write_again(&self) -> Result<(), StoreError> {
+        let FinishedRun { trial, record, folder, .. } = self;
         folder.replace_json("run.json", trial)?;
         folder.replace(&report_name(trial), report_page(folder, trial, record).as_bytes())?;
         folder.replace("junit.xml", junit(trial, record).as_bytes())?;

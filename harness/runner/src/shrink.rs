@@ -33,9 +33,9 @@ use crate::failure::{Failure, usage};
 use crate::observer::Activity;
 use crate::parallel::{jobs, refuse_jobs};
 use crate::plan::{PreparedTest, prepare_from};
-use crate::run::known::CrashMessage;
 use crate::run::{
-    FailureKind, attempt, examine, expected_failure_kinds, failure_kinds, timed_failures,
+    FailureKind, JudgedRun, Violation, attempt, expected_failure_kinds, failure_kinds,
+    repeat_simulation,
 };
 use crate::settings::{BatchSettings, Settings};
 use crate::store::bundle::BUNDLE_FILE;
@@ -43,7 +43,7 @@ use crate::store::find_run;
 use crate::store::stored::StoredRun;
 use crate::suggestions::store_flag;
 use budget::Budget;
-use oracle::{Effort, FailedRun, LiveRuns, Simulations, failure_in};
+use oracle::{Effort, FailedRun, LiveRuns, Simulations, failure_in, load_start};
 use result::Reduced;
 use script::ScriptPasses;
 
@@ -69,7 +69,7 @@ pub fn shrink(
     shrink_run(context, settings, name, None, budget.unwrap_or(default))
 }
 
-/// As [`shrink`], for this kind of failure instead of the run's first.
+/// As [`shrink`], for this failure instead of the run's first.
 ///
 /// # Errors
 /// As [`shrink`].
@@ -77,7 +77,7 @@ pub(crate) fn shrink_run(
     context: &Context,
     settings: &Settings,
     name: &str,
-    kind: Option<&FailureKind>,
+    wanted: Option<&Violation>,
     budget: Duration,
 ) -> Result<Shrunk, Failure> {
     let (folder, mut trial) = find_run(&context.store, name)?;
@@ -92,8 +92,8 @@ pub(crate) fn shrink_run(
     let settings = Settings { system, maelstrom, sites, batch, origins, ..Settings::default() };
     let budget = Budget::begin(context, budget)?;
     let reduced = match abilities(&stored.trial.plan.cluster).repeats_exactly {
-        true => simulated(context, &stored, kind, budget),
-        false => live(context, settings, &stored, kind, budget),
+        true => simulated(context, &stored, wanted, budget),
+        false => live(context, settings, &stored, wanted, budget),
     };
     reduced?.store(context, stored.folder.id())
 }
@@ -101,36 +101,36 @@ pub(crate) fn shrink_run(
 fn simulated(
     context: &Context,
     stored: &StoredRun,
-    kind: Option<&FailureKind>,
+    wanted: Option<&Violation>,
     budget: Budget,
 ) -> Result<Reduced, Failure> {
     let prepared = original_test(context, Settings::default(), stored)?;
-    let examined = examine(&prepared, budget.interrupts());
+    let examined = repeat_simulation(&prepared, budget.interrupts());
     if budget.is_interrupted() {
         return Err(interrupted());
     }
-    let Some(target) = examined.failing.iter().find(|it| kind.is_none_or(|kind| kind == *it))
-    else {
+    let Some(target) = target_in(examined.judged(), wanted, context) else {
         return Err(nothing_to_shrink(stored, context).unwrap_or_else(|| {
             let help = "another version may behave differently; see `version` in its run.json";
             usage("the run does not fail when it is simulated again", help)
         }));
     };
-    if let Some(words) = changed_failure(target, stored) {
+    if let Some(words) = changed_failure(&target.kind(), stored) {
         context.say(format!("warning: {words}"));
     }
     let original = prepared.run_plan();
     let mut oracle =
-        Simulations::new(prepared, Effort::new(budget, target.clone()), examined.events);
+        Simulations::new(prepared, Effort::new(budget, target.clone()), examined.details.events);
     let passes = ScriptPasses::new(&mut oracle, &examined);
-    context.say(format!("{} fails: {target}; shrinking", stored.folder.id()));
+    context.say(format!("{} fails: {}; shrinking", stored.folder.id(), target.kind()));
     let (before, smallest) = if let Some(mut passes) = passes {
         let before = passes.plan.clone();
         passes.shrink();
         (before, passes.plan)
     } else {
-        let at = examined.fails_as(target).flatten();
-        let failed = FailedRun::new(at, &examined.record, &examined.phases);
+        let phases = &examined.trial.phases;
+        let at = target.finding.at.map(|at| at.since(load_start(phases)));
+        let failed = FailedRun::new(at, &examined.record, phases);
         let smallest = schedule::shrink_simulated(&mut oracle, &original, &failed);
         (original, smallest)
     };
@@ -138,11 +138,11 @@ fn simulated(
     oracle.settle_on(smallest);
     context.observer.activity(Activity::Ended);
     let fresh = oracle.count_with_other_seeds();
-    let mut run = attempt(oracle.prepared, None)?;
+    let mut run = attempt(oracle.prepared, &Settings::default())?;
     if let Some(failure) = run.failure.take() {
         return Err(failure);
     }
-    if !timed_failures(&run.trial).iter().any(|(kind, _)| kind == target) {
+    if run.judged().repetition_of(&target, &context.known).is_none() {
         return Err(match oracle.effort.budget.is_interrupted() {
             true => interrupted(),
             false => context.not_repeated("the small run no longer fails when it is repeated"),
@@ -156,28 +156,24 @@ fn live(
     context: &Context,
     settings: Settings,
     stored: &StoredRun,
-    kind: Option<&FailureKind>,
+    wanted: Option<&Violation>,
     budget: Budget,
 ) -> Result<Reduced, Failure> {
     nothing_to_shrink(stored, context).map_or(Ok(()), Err)?;
     let prepared = original_test(context, settings.clone(), stored)?;
     refuse_jobs(&settings, &prepared)?;
     let original = prepared.run_plan();
-    let (record, id) = (stored.record(context)?, stored.folder.id());
-    let (failed, target) = timed_failures(&stored.trial)
-        .into_iter()
-        .filter(|(it, _)| kind.is_none_or(|kind| kind == it))
-        .find_map(|(it, _)| Some((failure_in(&stored.trial, &record, &it)?, it)))
-        .ok_or_else(|| usage(format!("{id} has no such violation"), "see its report"))?;
-    context.say(format!("{id} fails: {target}; shrinking"));
-    let crash =
-        CrashMessage::of(&target.checker, (&stored.trial, &record), &stored.folder, &context.known)
-            .filter(|_| !target.is_expected);
+    let record = stored.record(context)?;
+    let id = stored.folder.id();
+    let run = JudgedRun { trial: &stored.trial, record: &record, folder: Some(&stored.folder) };
+    let missing = || usage(format!("{id} has no such violation"), "see its report");
+    let target = target_in(run, wanted, context).ok_or_else(missing)?;
+    let failed = failure_in(run, &target, &context.known).ok_or_else(missing)?;
+    context.say(format!("{id} fails: {}; shrinking", target.kind()));
     let mut oracle =
         LiveRuns::new(context, settings.clone(), &prepared, Effort::new(budget, target))?;
-    oracle.keep_course_of(&stored.trial, &record);
+    oracle.go_past_others_of(&stored.trial);
     if prepared.cluster.is_virtual() {
-        oracle.crash = crash;
         let operations = record.history.calls().len();
         let original = world::Original { stored, plan: original, failed, operations };
         return world::shrink(context, &settings, oracle, original);
@@ -190,6 +186,21 @@ fn live(
     let stopped = Some(why_stopped(context, &effort, fatal)).filter(|_| !smallest.is_complete);
     let before = original.to_released().0;
     Ok(Reduced { run, before, effort, fresh: smallest.fresh, stopped, world: None })
+}
+
+/// The wanted failure as this run has it, or else its first.
+fn target_in(
+    run: JudgedRun<'_>,
+    wanted: Option<&Violation>,
+    context: &Context,
+) -> Option<Violation> {
+    match wanted {
+        Some(wanted) => run.repetition_of(wanted, &context.known),
+        // Beside violations that prove nothing, one that the claim allows is the better target.
+        None => run.failures(&context.known).into_iter().find(|it| {
+            it.is_expected || run.trial.verdict == Verdict::Invalid || run.trial.expected.is_empty()
+        }),
+    }
 }
 
 /// Error for a shrinking without a failed run. `fatal` has ended its runs.

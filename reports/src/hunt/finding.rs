@@ -76,6 +76,10 @@ pub struct HuntFinding {
     /// Violations of the example, by which a later hunt sees that they have become known.
     #[serde(default)]
     pub signatures: Vec<Signature>,
+    /// Facts that set it apart from other failures of its kind, such as the message of a crash.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub details: String,
     /// Whether a second run in a virtual world was the same as the first; `None` without one.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -103,9 +107,10 @@ impl HuntFinding {
         self.run_status() == RunStatus::Invalid
     }
 
-    /// Whether the finding reports a failure of this kind.
-    pub fn shows(&self, kind: &str) -> bool {
-        self.fails() && (self.kind == kind || self.also.iter().any(|it| it == kind))
+    /// Whether both have the same title. Hunts and their shards list such findings once.
+    #[doc(hidden)]
+    pub fn is_listed_as(&self, other: &HuntFinding) -> bool {
+        self.kind == other.kind && self.details == other.details
     }
 
     /// Adds the same finding of another shard, and keeps the smaller example.
@@ -156,6 +161,7 @@ impl HuntFinding {
         });
         let facts = [
             ("what", self.example.as_ref().map(what_happened)),
+            ("signature", Some(self.details.trim_start_matches([',', ' ']).to_owned())),
             ("also", Some(self.also.join("; "))),
             ("workload", self.example.as_ref().map(|line| line.workload.clone())),
             // Only shrinking shows that the faults are needed.

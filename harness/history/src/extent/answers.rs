@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Calls, Course, Extent, Symptom, ended, staleness};
-use crate::{Call, Completion, Function, Nanos, Value, ValueId};
+use crate::{Call, Completion, Function, Nanos, Value, ValueId, Values};
 
 pub(super) fn stale(calls: &Calls<'_>) -> Option<Extent> {
     let values = calls.history.values();
@@ -21,6 +21,45 @@ pub(super) fn stale(calls: &Calls<'_>) -> Option<Extent> {
     }
     let reads = all.into_iter().zip(ages).filter_map(|(it, age)| Some((it, age?)));
     of_reads(calls, Symptom::Stale(oldest), reads.collect())
+}
+
+/// Whether some key has final reads, and the last one of each node lacks an acknowledged change.
+/// Unlike one late copy, that is damage under any promise.
+pub(super) fn is_outdated_everywhere(calls: &Calls<'_>) -> bool {
+    let values = calls.history.values();
+    let steps: Vec<Call> = calls.all.iter().flat_map(|call| steps_of(call, values)).collect();
+    let mut keys = BTreeMap::<_, BTreeMap<_, bool>>::new();
+    for (step, age) in steps.iter().zip(staleness(&steps, values)) {
+        if let Some(age) = age.filter(|_| calls.is_final(step)) {
+            keys.entry(step.key).or_default().insert(step.node, age > Nanos::ZERO);
+        }
+    }
+    keys.values().any(|nodes| nodes.values().all(|is_stale| *is_stale))
+}
+
+/// The reads and writes of a transaction as operations of their own; any other operation itself.
+fn steps_of(call: &Call, values: &Values) -> Vec<Call> {
+    if call.function != Function::Txn {
+        return vec![*call];
+    }
+    let mut steps = Vec::new();
+    let mut changed = BTreeSet::new();
+    for step in values.list(call.result().unwrap_or(call.argument)).unwrap_or_default() {
+        let Some(&[kind, key, value]) = values.list(*step) else { continue };
+        let function = match values.text(kind) {
+            // A read of the transaction's own write says nothing about the stored state.
+            Some("r") if changed.contains(&key) => continue,
+            Some("r") => Function::Read,
+            Some("w") => Function::Write,
+            _ => Function::Txn,
+        };
+        if function != Function::Read {
+            changed.insert(key);
+        }
+        let completion = call.result().map_or(call.completion, |_| Completion::Ok(value));
+        steps.push(Call { function, key, argument: value, completion, ..*call });
+    }
+    steps
 }
 
 pub(super) fn wrong_totals(calls: &Calls<'_>) -> Option<Extent> {

@@ -24,7 +24,8 @@ impl Ending {
         }
         let calls = Calls::of_any_size(trial, history);
         let lasts = |it: Option<Extent>| it.is_some_and(|it| it.course == Course::Lasting);
-        let is_outdated = violation.property().forbids_staleness && lasts(answers::stale(&calls));
+        let is_outdated = violation.property().forbids_staleness && lasts(answers::stale(&calls))
+            || answers::is_outdated_everywhere(&calls);
         let courses = [
             (Damage::Missing, elements::unexplained_loss(&calls)),
             (Damage::Duplicated, elements::duplicated(&calls).map(|it| it.course)),

@@ -47,7 +47,7 @@ impl Damage {
     }
 }
 
-/// Facts about a violation, without its keys, nodes and times.
+/// Identity of a failure: the facts about a violation that are the same whenever its bug shows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Signature {
     /// Name of the system.
@@ -63,8 +63,43 @@ pub struct Signature {
     pub damage: Vec<Damage>,
     /// Names of the faults that began before it, in order of the alphabet.
     pub after: Vec<String>,
-    /// Message of a crash.
+    /// Message of a crash, or of a command that names no failing test.
     pub message: Option<String>,
+    /// First own frame of a crash, failing test of a command, or what has not recovered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub place: Option<String>,
+    /// Whether unrelated bugs have the same facts, apart from the place.
+    #[serde(skip)]
+    pub needs_place: bool,
+    /// Message that release 0.1.3 gave this crash, if it is another one. Its entries have that.
+    #[serde(skip)]
+    pub released_message: Option<String>,
+}
+
+impl Signature {
+    /// Whether the last reads still showed the violation.
+    pub fn lasts(&self) -> bool {
+        self.course == Some(Persistence::Lasting)
+    }
+
+    /// The part of the title after the anomaly; empty if there is none.
+    pub fn details(&self) -> String {
+        let mut text = String::new();
+        if let Some(course) = self.course {
+            text += &format!(", {}", course.name());
+        }
+        if !self.damage.is_empty() {
+            let names: Vec<_> = self.damage.iter().map(|it| it.name()).collect();
+            text += &format!(", with {} data", names.join(" and "));
+        }
+        if let Some(message) = &self.message {
+            text += &format!(" “{message}”");
+        }
+        if let Some(place) = &self.place {
+            text += &format!(" in {place}");
+        }
+        text
+    }
 }
 
 /// Title without the faults, such as `etcd, linearizable: stale read, passing`.
@@ -74,11 +109,6 @@ impl fmt::Display for Signature {
         if !self.anomaly.is_empty() {
             write!(f, ": {}", self.anomaly)?;
         }
-        self.course.iter().try_for_each(|course| write!(f, ", {}", course.name()))?;
-        if !self.damage.is_empty() {
-            let names: Vec<_> = self.damage.iter().map(|it| it.name()).collect();
-            write!(f, ", with {} data", names.join(" and "))?;
-        }
-        self.message.iter().try_for_each(|message| write!(f, " “{message}”"))
+        f.write_str(&self.details())
     }
 }

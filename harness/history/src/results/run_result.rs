@@ -198,6 +198,17 @@ impl RunResult<'_> {
         self.counted_violations(View::APART).next().is_some()
     }
 
+    /// Whether the run has no verdict because its system did not recover from faults of its claim,
+    /// or did not answer the final reads. Unlike a lack of evidence, that may be a bug.
+    pub fn is_stuck(&self) -> bool {
+        let view = View::APART_IN_BATCH;
+        let has_failed = |gate: &&Gate| self.gate_result(gate, view) == GateResult::Failed;
+        let failed: Vec<&Gate> = self.gates.iter().filter(has_failed).collect();
+        self.status(view) == Status::Unknown
+            && failed.iter().any(|gate| gate.kind.is_of_recovery())
+            && failed.iter().all(|gate| gate.kind != GateKind::Claim)
+    }
+
     fn accepts_known(&self, view: View) -> bool {
         view.apart_from_known && self.has_only_known()
     }

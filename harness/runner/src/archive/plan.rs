@@ -46,7 +46,11 @@ pub(super) fn write(
     let mut path = run.folder.path().join(PLAN_FILE);
     if !path.is_file() {
         path = staging.path.join(PLAN_FILE);
-        write_regression(context, &finished(&run.trial, record), (1, 1), &path)?;
+        let run = finished(run, record);
+        let judged = run.judged();
+        let failures = judged.failures(&context.known);
+        let failure = failures.into_iter().chain(judged.forbidden()).next();
+        write_regression(context, &run, failure.as_ref(), (1, 1), &path)?;
     }
     let file = Regression::read(&path, &read_plan_text(&path, &Pipes::default())?)?;
     // The exact run needs this machine, and unmasked options.
@@ -63,9 +67,10 @@ pub(super) fn write(
     Ok(head)
 }
 
-fn finished(trial: &Trial, record: &Record) -> FinishedRun {
+fn finished(run: &StoredRun, record: &Record) -> FinishedRun {
     FinishedRun {
-        trial: trial.clone(),
+        trial: run.trial.clone(),
+        folder: run.folder.clone(),
         record: record.clone(),
         report: PathBuf::new(),
         trace: None,

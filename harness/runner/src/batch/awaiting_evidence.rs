@@ -108,6 +108,7 @@ impl RunningBatch<'_> {
             report: folder.path().join(report_name(&trial)),
             record: folder.shown_record(&trial)?.0,
             trial,
+            folder,
             trace: None,
             unsaved: None,
             failure: None,
@@ -115,7 +116,7 @@ impl RunningBatch<'_> {
             took: run.line.duration,
             unrecovered: None,
         };
-        done.write_again(&folder)?;
+        done.write_again()?;
         Ok(self.line_and_step(run.number, &done))
     }
 }

@@ -3,177 +3,59 @@
 //! Runs end in any order but are evaluated in order of their seeds, so the result does not depend
 //! on the number of jobs: the first reported failure has the lowest seed.
 
-use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Condvar, Mutex, PoisonError};
-
 use tribunal_history::Status;
 
 use super::RunningBatch;
-use super::series::Series;
 use super::tallies::Tallies;
-use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::interrupts::InterruptCounter;
 use crate::observer::{Activity, BatchPosition};
-use crate::plan::PreparedTest;
-use crate::run::{SimSummary, attempt_with, sim_summary};
-use crate::settings::{FailOn, FullStatus, Settings};
-
-/// Largest number of runs that may start before the next one in order is evaluated. Limits memory,
-/// which contains the results of finished runs until all earlier runs are evaluated.
-const AHEAD_MAX: u64 = 4_096;
-
-/// State shared by the workers.
-struct RunQueue {
-    /// Number of the next run to start.
-    next: AtomicU64,
-    /// Runs from this number on are not started.
-    end: AtomicU64,
-    /// Number of runs evaluated so far, always the first ones of the batch.
-    evaluated: Mutex<u64>,
-    changed: Condvar,
-}
-
-impl RunQueue {
-    /// Number of the next run to start; `None` at the end of the batch. Blocks while this run is
-    /// [`AHEAD_MAX`] or more runs ahead of the evaluation.
-    fn next(&self) -> Option<u64> {
-        let number = self.next.fetch_add(1, Ordering::Relaxed);
-        let mut evaluated = self.evaluated.lock().unwrap_or_else(PoisonError::into_inner);
-        while number >= *evaluated + AHEAD_MAX && number < self.end.load(Ordering::Relaxed) {
-            evaluated = self.changed.wait(evaluated).unwrap_or_else(PoisonError::into_inner);
-        }
-        (number < self.end.load(Ordering::Relaxed)).then_some(number)
-    }
-
-    /// Prevents the start of runs from `number` on.
-    fn end_at(&self, number: u64) {
-        let _evaluated = self.evaluated.lock().unwrap_or_else(PoisonError::into_inner);
-        self.end.fetch_min(number, Ordering::Relaxed);
-        self.changed.notify_all();
-    }
-
-    fn advance(&self) {
-        *self.evaluated.lock().unwrap_or_else(PoisonError::into_inner) += 1;
-        self.changed.notify_all();
-    }
-}
-
-type SummaryResult = (u64, Result<SimSummary, Failure>);
-
-/// Worker that simulates runs until the batch ends.
-struct Worker<'a> {
-    queue: &'a RunQueue,
-    series: &'a Series,
-    context: &'a Context,
-    interrupt_counter: &'a InterruptCounter,
-    measures_partitions: bool,
-    fail_on: &'a [FailOn],
-    /// Whether a run with this status, after applying `--fail-on`, ends the batch.
-    ends_batch: &'a (dyn Fn(Status) -> bool + Sync),
-}
-
-impl Worker<'_> {
-    fn work(&self, results: &Sender<SummaryResult>) {
-        while let Some(number) = self.queue.next() {
-            if self.interrupt_counter.is_interrupted() {
-                return self.queue.end_at(0);
-            }
-            let prepared = self.series.prepare(number, self.context);
-            let summary = prepared.map(|prepared| {
-                sim_summary(
-                    &prepared,
-                    self.measures_partitions,
-                    self.interrupt_counter.interrupts(),
-                )
-            });
-            let status =
-                summary.as_ref().map(|it| FullStatus::of_summary(it).counted(self.fail_on));
-            if status.map_or(true, self.ends_batch) {
-                self.queue.end_at(number + 1);
-            }
-            if results.send((number, summary)).is_err() {
-                return;
-            }
-        }
-    }
-}
+use crate::parallel::{Flow, Work};
+use crate::plan::{PreparedTest, Purpose};
+use crate::run::{SimSummary, attempt, sim_summary};
+use crate::settings::{FullStatus, Settings};
 
 impl RunningBatch<'_> {
-    /// Simulates the runs, `jobs` at a time. Returns the error that ended the batch, if there was
-    /// one.
+    /// Simulates the runs, `jobs` at a time.
+    ///
+    /// # Errors
+    /// If the batch cannot go on.
     pub(super) fn simulate_in_parallel(
         &mut self,
-        interrupt_counter: &InterruptCounter,
+        stop: &InterruptCounter,
         jobs: u64,
-    ) -> Option<Failure> {
-        let queue = RunQueue {
-            next: AtomicU64::new(self.done),
-            end: AtomicU64::new(if self.is_over { self.done } else { self.series.count }),
-            evaluated: Mutex::new(self.done),
-            changed: Condvar::new(),
-        };
-        let (keep_going, fail_on) = (self.settings.batch.keep_going, &self.settings.fail_on);
-        let ends_batch =
-            |status| status == Status::Interrupted || status != Status::Valid && !keep_going;
+    ) -> Result<(), Failure> {
+        let RunningBatch { context, settings, .. } = *self;
         let series = self.series.clone();
-        let (sender, results) = channel();
-        let context = self.context;
-        std::thread::scope(|scope| {
-            for _ in 0..jobs.min(series.count) {
-                let sender = sender.clone();
-                let worker = Worker {
-                    queue: &queue,
-                    series: &series,
-                    context,
-                    interrupt_counter,
-                    // Only the page of a campaign shows them, and they take time.
-                    measures_partitions: self.is_continuable,
-                    fail_on,
-                    ends_batch: &ends_batch,
-                };
-                scope.spawn(move || worker.work(&sender));
-            }
-            drop(sender);
-            let fatal = self.evaluate_in_order(&queue, &results, &ends_batch);
-            queue.end_at(0);
-            context.observer.activity(Activity::Ended);
-            fatal
-        })
-    }
-
-    /// Evaluates the results in order of the runs, until one ends the batch.
-    fn evaluate_in_order(
-        &mut self,
-        queue: &RunQueue,
-        results: &Receiver<SummaryResult>,
-        ends_batch: &dyn Fn(Status) -> bool,
-    ) -> Option<Failure> {
+        // Only the page of a campaign shows them, and they take time.
+        let measures_partitions = self.is_continuable;
+        let ends_batch = |status| {
+            status == Status::Interrupted || status != Status::Valid && !settings.batch.keep_going
+        };
+        let work = Work {
+            numbers: self.done..if self.is_over { self.done } else { series.count },
+            jobs,
+            stop,
+            perform: &|number| {
+                let prepared = series.prepare(number, context)?;
+                Ok(sim_summary(&prepared, measures_partitions, stop.interrupts()))
+            },
+            is_last: &|summary: &Result<SimSummary, Failure>| match summary {
+                Ok(it) => ends_batch(FullStatus::of_summary(it).counted(&settings.fail_on)),
+                Err(_) => true,
+            },
+        };
         self.show_progress(self.done);
-        let (mut waiting, mut next_number) = (BTreeMap::new(), self.done);
-        for (number, summary) in results {
-            waiting.insert(number, summary);
-            while let Some(summary) = waiting.remove(&next_number) {
-                let status = match summary
-                    .and_then(|sim_summary| self.evaluate(next_number, &sim_summary))
-                {
-                    Ok(status) => status,
-                    Err(failure) => return Some(failure),
-                };
-                next_number += 1;
-                if status != Status::Interrupted {
-                    self.mark_evaluated(next_number);
-                }
-                queue.advance();
-                self.show_progress(next_number);
-                if ends_batch(status) {
-                    return None;
-                }
+        let result = work.count_in_order(&mut |number, summary| {
+            let status = self.evaluate(number, &summary?)?;
+            if status != Status::Interrupted {
+                self.mark_evaluated(number + 1);
             }
-        }
-        None
+            self.show_progress(number + 1);
+            Ok(if ends_batch(status) { Flow::Stop } else { Flow::GoOn })
+        });
+        context.observer.activity(Activity::Ended);
+        result
     }
 
     fn show_progress(&self, number: u64) {
@@ -219,7 +101,8 @@ impl RunningBatch<'_> {
         prepared.shares_gates = summary.status == Status::Threshold;
         let position =
             BatchPosition { number: number + 1, of: self.series.count, failed: self.failed };
-        let done = attempt_with(prepared, Some(position), self.settings)?;
+        prepared.purpose = Purpose::Batch(position);
+        let done = attempt(prepared, self.settings)?;
         if let Some(message) = summary.contradiction(&done) {
             return Err(self.context.not_repeated(message));
         }

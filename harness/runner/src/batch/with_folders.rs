@@ -1,8 +1,6 @@
 //! Batch whose runs each get a folder. Live runs go on side by side, but are evaluated in the order
 //! of their numbers, so that a checkpoint needs only a count.
 
-use std::collections::BTreeMap;
-
 use tribunal_engine::RunFolder;
 use tribunal_history::assertions::AssertionCoverage;
 use tribunal_history::{GateKind, Status, View};
@@ -13,18 +11,64 @@ use crate::evidence::counted_gates;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
-use crate::parallel::Pool;
-use crate::run::{FinishedRun, attempt_with};
+use crate::parallel::{Flow, Order, Outcome, Pool, Proposal, Series, drive};
+use crate::plan::{PreparedTest, Purpose};
+use crate::run::FinishedRun;
 use crate::settings::FullStatus;
-use crate::store::discard;
 
-/// Runs that have started and are not evaluated yet.
-struct Ahead {
-    pool: Pool<u64>,
-    /// Number of the next run to start.
+/// The runs of a batch that this process makes.
+struct StoredRuns<'a, 'b> {
+    batch: &'a mut RunningBatch<'b>,
+    /// Number of the next run to propose.
     next: u64,
-    /// At most twice the pool's width, as they keep their histories in memory.
-    ended: BTreeMap<u64, Result<FinishedRun, Failure>>,
+    /// Largest number of runs that are not evaluated, as they keep their histories in memory.
+    ahead_max: usize,
+    /// Whether the batch evaluates no further run.
+    has_ended: bool,
+    stop: &'a InterruptCounter,
+}
+
+impl Series for StoredRuns<'_, '_> {
+    type Tag = u64;
+
+    fn next(&mut self, uncounted: &[&u64]) -> Option<Proposal<u64>> {
+        let batch = &*self.batch;
+        let of = batch.series.count;
+        if self.has_ended || uncounted.len() >= self.ahead_max {
+            return None;
+        }
+        let number = (self.next.max(batch.done)..of).find(|it| !batch.recorded.contains_key(it))?;
+        self.next = number + 1;
+        let purpose =
+            Purpose::Batch(BatchPosition { number: number + 1, of, failed: batch.failed });
+        let prepared = batch.series.prepare(number, batch.context);
+        Some((number, prepared.map(|it| PreparedTest { purpose, ..it })))
+    }
+
+    fn ended(&mut self, number: u64, outcome: Outcome) -> Result<Flow, Failure> {
+        if !self.has_ended {
+            let status = self.batch.evaluate_stored(number, outcome?)?;
+            self.has_ended = self.batch.advance(status) == Flow::Stop;
+        } else if let Some(done) = outcome.ok().filter(|it| !self.keeps_surplus(number, it)) {
+            done.discard(self.batch.context);
+        }
+        // Interrupted runs are still judged.
+        Ok(if self.has_ended && !self.stop.is_interrupted() { Flow::Stop } else { Flow::GoOn })
+    }
+
+    /// Keeps a run that has a violation, unless the batch has failed for one.
+    fn keeps_surplus(&mut self, number: u64, done: &FinishedRun) -> bool {
+        let batch = &mut *self.batch;
+        let full_status = FullStatus::of_run(done);
+        let is_new = full_status.has_violation && full_status.known.is_none();
+        let is_kept = is_new && batch.status != Some(Status::Invalid);
+        if is_kept {
+            batch.store_run(number, batch.line_and_step(number, done));
+            let status = batch.count_if_failed(full_status);
+            batch.merge_status(status);
+        }
+        is_kept
+    }
 }
 
 impl RunningBatch<'_> {
@@ -33,19 +77,15 @@ impl RunningBatch<'_> {
     /// # Errors
     /// If the batch cannot go on.
     pub(super) fn run_with_folders(&mut self, stop: &InterruptCounter) -> Result<(), Failure> {
-        let pool = Pool::new(self.settings.batch.jobs, &self.series.prepare(0, self.context)?)?;
-        let mut ahead = Ahead { pool, next: self.done, ended: BTreeMap::new() };
-        let result = self.start_and_evaluate(&mut ahead, stop);
-        let Ahead { mut pool, mut ended, .. } = ahead;
-        // Interrupted runs are still judged.
-        while stop.is_interrupted() && !pool.is_idle() {
-            ended.extend(pool.wait().map(|it| (it.tag, it.result)));
-        }
-        drop(pool);
+        let first = self.series.prepare(0, self.context)?;
+        let pool = Pool::new(self.settings.batch.jobs, &first, self.settings)?;
+        let has_ended = self.is_over
+            || self.count_recorded(self.done).is_some_and(|it| self.advance(it) == Flow::Stop);
+        // With one job, each run begins after the evaluation of the one before.
+        let ahead_max = 2 * pool.width() - 1;
+        let mut runs = StoredRuns { batch: self, next: 0, ahead_max, has_ended, stop };
+        let result = drive(pool, &mut runs, Order::AsProposed, stop).result;
         self.batch.passed.took = self.took();
-        for (number, done) in ended {
-            done.into_iter().for_each(|done| self.keep_if_news(number, &done));
-        }
         if self.failed > 0 && !self.settings.batch.keep_going {
             self.make_last_run_latest();
         }
@@ -61,68 +101,24 @@ impl RunningBatch<'_> {
         }
     }
 
-    fn start_and_evaluate(
-        &mut self,
-        ahead: &mut Ahead,
-        stop: &InterruptCounter,
-    ) -> Result<(), Failure> {
-        while !self.is_over {
-            let number = self.done;
-            if number == ahead.next && stop.is_interrupted() {
-                break;
-            }
-            let status = if let Some(status) = self.count_recorded(number) {
-                ahead.next = ahead.next.max(number + 1);
-                status
-            } else if let Some(done) = ahead.ended.remove(&number) {
-                self.evaluate_stored(number, done?)?
-            } else {
-                if !stop.is_interrupted() {
-                    self.start_more(ahead);
-                }
-                ahead.ended.extend(ahead.pool.wait().map(|it| (it.tag, it.result)));
-                continue;
-            };
+    /// Completes the evaluation of the next run, which has this status, and evaluates those after
+    /// it that an earlier process has logged.
+    fn advance(&mut self, mut status: Status) -> Flow {
+        loop {
             self.merge_status(status);
             if status == Status::Interrupted {
-                break;
+                return Flow::Stop;
             }
             self.tallies.evidence.add_gates(&std::mem::take(&mut self.last_gates));
             self.settle_waiting();
-            self.mark_evaluated(number + 1);
-        }
-        Ok(())
-    }
-
-    fn start_more(&self, ahead: &mut Ahead) {
-        let of = self.series.count;
-        while ahead.next < of && ahead.ended.len() < ahead.pool.width() && ahead.pool.has_room() {
-            let number = ahead.next;
-            ahead.next += 1;
-            if self.recorded.contains_key(&number) {
-                continue;
+            self.mark_evaluated(self.done + 1);
+            if self.is_over {
+                return Flow::Stop;
             }
-            let position = Some(BatchPosition { number: number + 1, of, failed: self.failed });
-            let settings = self.settings.clone();
-            let perform = move |prepared| attempt_with(prepared, position, &settings);
-            match self.series.prepare(number, self.context) {
-                Ok(prepared) => ahead.pool.start(number, prepared, perform),
-                Err(failure) => drop(ahead.ended.insert(number, Err(failure))),
+            match self.count_recorded(self.done) {
+                Some(next) => status = next,
+                None => return Flow::GoOn,
             }
-        }
-    }
-
-    /// Removes a run that comes after the end of the batch, unless it has a violation and the
-    /// batch has not failed for one.
-    fn keep_if_news(&mut self, number: u64, done: &FinishedRun) {
-        let full_status = FullStatus::of_run(done);
-        let is_new = full_status.has_violation && full_status.known.is_none();
-        if is_new && self.status != Some(Status::Invalid) {
-            self.store_run(number, self.line_and_step(number, done));
-            let status = self.count_if_failed(full_status);
-            self.merge_status(status);
-        } else {
-            discard(self.context, &done.trial.run_id);
         }
     }
 
@@ -140,7 +136,7 @@ impl RunningBatch<'_> {
             let notes = done.trial.health.iter().filter(|it| it.kind() == GateKind::AssertionNote);
             self.tallies.assertion_notes.extend(notes.cloned());
         }
-        self.tallies.assertions.absorb(AssertionCoverage::of(&done.assertions(self.context)));
+        self.tallies.assertions.absorb(AssertionCoverage::of(&done.assertions()));
         if in_batch != status {
             self.wait_for_evidence(number, &done);
             return Ok(Status::Valid);

@@ -8,6 +8,10 @@ use super::{Evidence, Topic};
 
 /// Of this number of runs of a hunt, at least one must be conclusive.
 const RUNS_FOR_ONE_CONCLUSIVE: u64 = 10;
+/// Runs without a recovery keep coming if a hunt has this number of them, and at least one in
+/// [`RUNS_FOR_ONE_STUCK`]. A single one may be due to the machine.
+const STUCK_MIN: u64 = 2;
+const RUNS_FOR_ONE_STUCK: u64 = 100;
 /// Number of operations from which simulations have given a topic its chance. Many simulations of a
 /// hunt have only five, on purpose.
 const SIMULATED_CHANCE: u64 = 500;
@@ -98,11 +102,16 @@ impl HuntPolicy {
     }
 
     fn judge(&self, evidence: &Evidence) -> Vec<Check> {
-        let Evidence { runs, conclusive, .. } = *evidence;
+        let Evidence { runs, conclusive, stuck, .. } = *evidence;
         let is_enough = conclusive >= runs.div_ceil(RUNS_FOR_ONE_CONCLUSIVE).max(1);
         let remedy = if runs == 0 { MORE } else { "see the runs that were kept" };
         let mut rows =
             vec![GateKind::Conclusive.check(is_enough, format!("{conclusive} of {runs}"), remedy)];
+        if stuck >= STUCK_MIN.max(runs.div_ceil(RUNS_FOR_ONE_STUCK)) {
+            let figure = format!("no recovery or no final reads in {stuck} of {runs}");
+            let remedy = "see the run that was kept; if it only needs time, raise --recovery-limit";
+            rows.push(GateKind::Other("runs that recovered".into()).check(false, figure, remedy));
+        }
         if conclusive == 0 {
             return rows;
         }

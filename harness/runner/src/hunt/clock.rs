@@ -1,4 +1,4 @@
-//! Clock of a hunt: it shows the progress, and interrupts the runs at the end of the budget.
+//! Clock of a hunt: it shows the progress.
 
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,27 +14,24 @@ const TICK: Duration = Duration::from_millis(50);
 /// Observer between the runs and that of the caller. It hides the activity of single runs.
 pub(super) struct Clock {
     observer: Arc<dyn Observer>,
-    began: Instant,
+    pub(super) began: Instant,
     budget: Duration,
-    state: Mutex<ClockState>,
+    progress: Mutex<Progress>,
 }
 
 #[derive(Default)]
-struct ClockState {
-    deadline: Duration,
-    /// Work that the clock has not interrupted. A second interrupt would leave a run unjudged.
-    running: Vec<Interrupt>,
+struct Progress {
     words: String,
     /// Share of `--runs` that is done.
     share: f64,
 }
 
 impl Clock {
-    /// Starts a clock. Also returns the surroundings for the work that it interrupts.
+    /// Starts a clock. Also returns the surroundings for the runs whose activity it hides.
     pub(super) fn new(context: &Context, budget: Duration) -> (Arc<Clock>, Context) {
-        let state = Mutex::new(ClockState { deadline: budget, ..ClockState::default() });
         let observer = Arc::clone(&context.observer);
-        let clock = Arc::new(Clock { observer, began: Instant::now(), budget, state });
+        let progress = Mutex::default();
+        let clock = Arc::new(Clock { observer, began: Instant::now(), budget, progress });
         (Arc::clone(&clock), Context { observer: clock, ..context.clone() })
     }
 
@@ -43,19 +40,9 @@ impl Clock {
         self.began.elapsed().as_millis() as f64 / 1e3
     }
 
-    /// Sets the time since the start from which all work is interrupted.
-    pub(super) fn interrupt_after(&self, deadline: Duration) {
-        self.state().deadline = deadline;
-    }
-
-    pub(super) fn is_late(&self) -> bool {
-        self.began.elapsed() >= self.state().deadline
-    }
-
     /// Sets the text of the progress, and the share of the runs that is done.
     pub(super) fn show(&self, words: String, share: f64) {
-        let mut state = self.state();
-        (state.words, state.share) = (words, share);
+        *self.progress() = Progress { words, share };
     }
 
     /// Ticks while this thread does the work.
@@ -73,17 +60,15 @@ impl Clock {
     }
 
     fn tick(&self) {
-        let (mut state, passed) = (self.state(), self.began.elapsed());
-        if passed >= state.deadline {
-            state.running.drain(..).for_each(|work| work.send());
-        }
-        let share = passed.div_duration_f64(self.budget).max(state.share).min(1.0);
-        let (passed, words) = (passed.into(), &state.words);
-        self.observer.activity(Activity::Hunting { passed, share, words });
+        let progress = self.progress();
+        let passed = self.began.elapsed();
+        let share = passed.div_duration_f64(self.budget).max(progress.share).min(1.0);
+        let words = &progress.words;
+        self.observer.activity(Activity::Hunting { passed: passed.into(), share, words });
     }
 
-    fn state(&self) -> MutexGuard<'_, ClockState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -97,10 +82,6 @@ impl Observer for Clock {
     }
 
     fn interruptible(&self, interrupt: Interrupt) -> std::io::Result<()> {
-        self.observer.interruptible(interrupt.clone())?;
-        let mut state = self.state();
-        state.running.retain(|work| !work.is_over());
-        state.running.push(interrupt);
-        Ok(())
+        self.observer.interruptible(interrupt)
     }
 }

@@ -6,12 +6,12 @@ use tribunal_history::{RunLine, Status};
 use tribunal_reports::run_words;
 
 use super::RunningHunt;
-use super::round::{QUIET, Source, Tried};
+use super::round::{Source, Tried};
 use crate::batch::tallies::Tallies;
 use crate::evidence::Topic;
 use crate::failure::Failure;
-use crate::run::{FinishedRun, SimSummary, attempt_with, run_log};
-use crate::store::discard;
+use crate::plan::Purpose;
+use crate::run::{FinishedRun, SimSummary, attempt, run_log};
 
 /// Number of harness errors in a row that end the hunt.
 const ERRORS_IN_A_ROW_MAX: u64 = 3;
@@ -71,9 +71,9 @@ impl RunningHunt<'_> {
         }
         let doubt = inspection.doubt.unwrap_or_else(|| "too few results".into());
         match summary.status {
-            Status::Invalid => self.count_violation(source, &summary, &inspection.kinds)?,
+            Status::Invalid => self.count_violation(source, &summary, &inspection.violations)?,
             _ if summary.has_violation => {
-                self.count_unconfirmed(source, &summary, &inspection.kinds, &doubt)?;
+                self.count_unconfirmed(source, &summary, &inspection.violations, &doubt)?;
             }
             Status::Valid if summary.is_known => self.count_known(source, &summary, is_first)?,
             Status::Valid => {
@@ -91,12 +91,13 @@ impl RunningHunt<'_> {
         Ok(())
     }
 
-    /// Makes a run the example if it explains more than the present one: best a topic without a
-    /// verdict, or else an *unknown*.
+    /// Makes a run the example if it explains more than the present one: best a system that did not
+    /// recover, then a topic without a verdict, or else an *unknown*.
     fn hold_or_discard(&mut self, source: Source, summary: SimSummary) {
         let evidence = &self.counts.tallies.evidence;
         let worth = |run: &SimSummary| {
-            (Topic::all_of(run).any(|it| !evidence.has_judged(&it)), run.status == Status::Unknown)
+            let has_open_topic = Topic::all_of(run).any(|it| !evidence.has_judged(&it));
+            (run.is_stuck, has_open_topic, run.status == Status::Unknown)
         };
         let held = self.counts.example.as_ref().map(|(_, run)| worth(run));
         if worth(&summary) <= held.unwrap_or_default() {
@@ -168,7 +169,8 @@ impl RunningHunt<'_> {
             Source::Simulated(mut prepared) => {
                 // The end of the budget must not cut the repetition.
                 prepared.context = self.context.clone();
-                let done = attempt_with(*prepared, QUIET, &self.planned.fixed)?;
+                prepared.purpose = Purpose::Search(self.position(0));
+                let done = attempt(*prepared, &self.planned.fixed)?;
                 if let Some(message) = summary.contradiction(&done) {
                     return Err(self.context.not_repeated(message));
                 }
@@ -182,7 +184,7 @@ impl RunningHunt<'_> {
 
     pub(super) fn discard(&self, source: Source) {
         if let Source::Live(done) = source {
-            discard(self.context, &done.trial.run_id);
+            done.discard(self.context);
         }
     }
 

@@ -16,10 +16,9 @@ use crate::settings::Settings;
 impl RunningHunt<'_> {
     /// Performs the regression tests of earlier findings, within their part of the budget.
     pub(super) fn retest_findings(&mut self, timed: &Context) {
-        self.clock.interrupt_after(self.planned.retest_budget);
         for mut finding in self.state.open_findings() {
             let path = self.state_folder.move_here(&mut finding);
-            let is_repeated = |it: &HuntFinding| it.fails() && it.kind == finding.kind;
+            let is_repeated = |it: &HuntFinding| it.fails() && it.is_listed_as(&finding);
             // The user dismisses a finding by removing its file.
             if self.report.findings.iter().any(is_repeated) || !path.exists() {
                 continue;
@@ -82,7 +81,7 @@ impl RunningHunt<'_> {
 
     /// Result of a finding's regression test, or the reason why it has none.
     fn perform_test(&self, timed: &Context, finding: &HuntFinding) -> Result<Retested, String> {
-        if self.clock.is_late() || self.interrupts.is_interrupted() {
+        if self.deadline.has_passed() || self.interrupts.is_interrupted() {
             return Err(self.why_cut());
         }
         let Settings { system, maelstrom, sites, mut options, .. } = self.planned.fixed.clone();

@@ -1,11 +1,9 @@
 //! One known finding, and the violations that it covers.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::anomalies::UNASKED_EXIT;
 use tribunal_history::known::{Damage, Persistence, Sighting, Signature};
-use tribunal_history::properties::NO_CRASH;
 
-use super::message;
+use crate::identity::Identity;
 
 /// A table `[[finding]]`; `docs/known-findings.md` explains the keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +24,7 @@ pub struct KnownEntry {
     #[serde(default)]
     pub(crate) after: Vec<String>,
     pub(crate) message: Option<String>,
+    pub(crate) place: Option<String>,
     /// Whether a run passes although the search behind this violation is incomplete.
     #[serde(default)]
     pub(crate) may_hide_others: bool,
@@ -34,19 +33,26 @@ pub struct KnownEntry {
 }
 
 impl KnownEntry {
+    pub(crate) fn identity(&self) -> Identity {
+        let KnownEntry { system, property, anomaly, course, damage, message, place, .. } =
+            self.clone();
+        let rest = Signature::default();
+        Identity::stated(Signature {
+            system,
+            property,
+            anomaly,
+            course,
+            damage,
+            message,
+            place,
+            ..rest
+        })
+    }
+
     pub(crate) fn covers(&self, seen: &Signature) -> bool {
-        // A crash leaves only its fatal line if the harness was about to end the node anyway.
-        let is_crash = self.property == NO_CRASH && self.anomaly == UNASKED_EXIT;
-        let says = |pattern: &String| {
-            seen.message.as_ref().is_some_and(|it| message::matches(pattern, it))
-        };
-        (&self.system, &self.property) == (&seen.system, &seen.property)
-            && (self.anomaly == seen.anomaly || is_crash)
-            // A bug that lasts is ended by chance in some runs, for example by the next restart.
-            && (self.course == seen.course || seen.course != Some(Persistence::Lasting))
-            && seen.damage.iter().all(|it| self.damage.contains(it))
+        self.system == seen.system
             && self.has_its_faults(&seen.after)
-            && self.message.as_ref().is_none_or(says)
+            && self.identity().covers(seen)
     }
 
     pub(crate) fn has_its_faults(&self, begun: &[String]) -> bool {
@@ -56,10 +62,7 @@ impl KnownEntry {
 
     /// The signature in words.
     pub fn title(&self) -> String {
-        let KnownEntry { system, property, anomaly, course, damage, message, .. } = self.clone();
-        let after = Vec::new();
-        let mut title =
-            Signature { system, property, anomaly, course, damage, after, message }.to_string();
+        let mut title = self.identity().signature().to_string();
         for (word, faults, joint) in
             [("needs", &self.needs, " and "), ("after", &self.after, " or ")]
         {

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Deserializer};
 use toml::Spanned;
+use tribunal_history::anomalies::{FAILED_CHECK, FAILED_COMMAND, PROGRESS};
 use tribunal_history::properties::NO_CRASH;
 
 use super::{BYTES_MAX, KnownEntry, KnownFindings};
@@ -47,6 +48,8 @@ impl KnownEntry {
         let has_words = self.message.as_ref().is_some_and(|it| it.contains(char::is_alphabetic));
         let is_day = |day: &String| humantime::parse_rfc3339(&format!("{day}T00:00:00Z")).is_ok();
         let is_long = |text: &str| text.chars().count() > TEXT_CHARS_MAX;
+        let has_output = self.property == NO_CRASH
+            || [FAILED_COMMAND, FAILED_CHECK].contains(&self.anomaly.as_str());
         Err(if self.note.trim().is_empty() {
             usage("the note is empty", "say why the finding is accepted, or link to its ticket")
         } else if is_long(&self.note) || is_long(&self.title()) {
@@ -56,8 +59,10 @@ impl KnownEntry {
             )
         } else if self.property == NO_CRASH && !has_words {
             usage("this entry would cover every crash", "add message = \"*words of the crash*\"")
-        } else if self.property != NO_CRASH && self.message.is_some() {
-            usage("only the property no-crash has a message", "leave it out")
+        } else if self.message.is_some() && !has_output {
+            usage("only crashes and commands have a message", "leave it out")
+        } else if self.place.is_some() && !has_output && self.anomaly != PROGRESS {
+            usage("only crashes, commands and missing recoveries have a place", "leave it out")
         } else if !self.first_seen.as_ref().is_none_or(is_day) {
             usage("first-seen is not a day", "write it as \"2027-01-31\"")
         } else {
@@ -82,6 +87,7 @@ impl KnownEntry {
             ("needs", list(&self.needs)),
             ("after", list(&self.after)),
             ("message", self.message.as_deref().map(string)),
+            ("place", self.place.as_deref().map(string)),
             ("may-hide-others", self.may_hide_others.then(|| "true".to_owned())),
             ("first-seen", self.first_seen.as_deref().map(string)),
         ];

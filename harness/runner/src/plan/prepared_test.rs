@@ -14,7 +14,7 @@ use tribunal_workloads::Workload;
 use crate::clusters::ClusterKind;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::plan::run_options;
+use crate::plan::{Purpose, run_options};
 use crate::settings::SiteSettings;
 use crate::settings::threshold::Threshold;
 use crate::system::SystemUnderTest;
@@ -65,8 +65,7 @@ pub struct PreparedTest {
     pub(crate) is_blind: bool,
     /// Whether the checkers give up early, because thousands of other runs could use the time.
     pub(crate) is_checked_briefly: bool,
-    /// Whether a violation in a virtual world gets no second run, because it is one of many tries.
-    pub(crate) is_try: bool,
+    pub(crate) purpose: Purpose,
     /// Whether a stale read is a known finding of the system.
     pub(crate) knows_stale_reads: bool,
 }

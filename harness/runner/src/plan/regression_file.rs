@@ -9,6 +9,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tribunal_history::known::Signature;
 use tribunal_history::{Digest, RunPlan, TestFile, WorldTiming};
 
 use crate::failure::{Failure, usage};
@@ -31,6 +32,9 @@ pub(crate) struct Regression {
 pub(crate) struct Head {
     pub(crate) tribunal_regression: u32,
     pub(crate) failure: String,
+    /// Identity of the failure; `None` in files up to release 0.1.3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) signature: Option<Signature>,
     pub(crate) needs: String,
     pub(crate) failed: String,
     pub(crate) runs: i64,

@@ -10,16 +10,15 @@ use std::fmt;
 use serde::Serialize;
 use tribunal_history::{RunLine, Status};
 
-use super::runs::ends_test;
+use super::runs::{ends_test, keep};
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::plan::regression_file::{ExactFacts, ExactRun, Regression, digest_of};
-use crate::plan::{PreparedTest, prepare_from};
+use crate::plan::{PreparedTest, Purpose, prepare_from};
 use crate::run::known::has_entries;
 use crate::run::world::WorldFile;
-use crate::run::{FinishedRun, attempt_with, run_log};
+use crate::run::{FinishedRun, attempt};
 use crate::settings::Settings;
-use crate::store::discard;
 use crate::text::without_controls;
 
 /// Largest number of changes in a sentence.
@@ -37,8 +36,8 @@ pub(super) struct Comparison {
 pub(super) struct Repeated {
     /// The run, if it ends the test.
     pub(super) failed: Option<(FinishedRun, RunLine)>,
-    /// The run, if all its violations are known findings.
-    pub(super) known: Option<FinishedRun>,
+    /// The run, if it does not.
+    pub(super) passed: Option<FinishedRun>,
     pub(super) comparison: Comparison,
 }
 
@@ -57,7 +56,7 @@ pub(super) fn repeat(
     else {
         return Ok(None);
     };
-    let mut repeated = Repeated { failed: None, known: None, comparison: Comparison::default() };
+    let mut repeated = Repeated { failed: None, passed: None, comparison: Comparison::default() };
     if facts.belongs_to != digest_of(&file.plan) {
         repeated.comparison.changed.push("the plan in the file".into());
         return Ok(Some(repeated));
@@ -69,9 +68,10 @@ pub(super) fn repeat(
     if exact.plan.schedule == plan.to_released().0.schedule {
         facts.pacing.apply(&mut exact);
     }
-    (exact.stop_on_violation, exact.is_try) = (facts.stop_on_violation, true);
-    let done = attempt_with(exact, Some(BatchPosition { number: 1, of: 1, failed: 0 }), settings)?;
-    if let Some(now) = WorldFile::of_run(context, &done.trial.run_id)
+    exact.stop_on_violation = facts.stop_on_violation;
+    exact.purpose = Purpose::Try(BatchPosition { number: 1, of: 1, failed: 0 });
+    let done = attempt(exact, settings)?;
+    if let Some(now) = WorldFile::in_folder(&done.folder)
         && done.status() != Status::Interrupted
     {
         let now = now.exact_run(&file.head.options_to_give);
@@ -84,11 +84,9 @@ pub(super) fn repeat(
         }
     }
     if ends_test(&done.result(), &done.trial) {
-        let line = run_log::append_run(context, settings, &done);
-        repeated.failed = Some((done, line));
+        repeated.failed = Some(keep(context, settings, done));
     } else {
-        discard(context, &done.trial.run_id);
-        repeated.known = Some(done).filter(|it| it.result().has_only_known());
+        repeated.passed = Some(done);
     }
     Ok(Some(repeated))
 }

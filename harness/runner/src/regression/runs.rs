@@ -6,18 +6,18 @@ use tribunal_history::{
 use tribunal_reports::known::ListedFinding;
 
 use crate::clusters::abilities;
+use crate::context::Context;
 use crate::environment::wall_clock;
 use crate::evidence::{Evidence, Policy};
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
-use crate::parallel::Pool;
-use crate::plan::PreparedTest;
+use crate::parallel::{Flow, Outcome, Proposal, Series};
+use crate::plan::{PreparedTest, Purpose};
 use crate::run::known::unsearched;
 use crate::run::sim_summary::summarize;
-use crate::run::{FinishedRun, SimSummary, attempt_with, repeat_simulation, run_log};
+use crate::run::{FinishedRun, Repeated, SimSummary, repeat_simulation, run_log};
 use crate::settings::Settings;
-use crate::store::discard;
 
 /// Runs so far.
 #[derive(Default)]
@@ -30,6 +30,29 @@ pub(super) struct Runs {
     doubt: String,
     /// Known findings of the runs.
     pub(super) known: Vec<ListedFinding>,
+    /// The first run whose system did not recover, so that it may have hidden the failure. The test
+    /// goes on, because another run may show that.
+    pub(super) stuck: Option<KeptRun>,
+    /// The run that ended the test early.
+    pub(super) failed: Option<KeptRun>,
+}
+
+/// Run that keeps its folder, with its line in the store's log.
+pub(super) type KeptRun = (FinishedRun, RunLine);
+
+/// Runs that repeat the plan of a test.
+pub(super) struct Repetitions<'a> {
+    pub(super) runs: &'a mut Runs,
+    pub(super) prepared: &'a PreparedTest,
+    pub(super) settings: &'a Settings,
+    pub(super) stop: &'a InterruptCounter,
+    /// Number of runs that are still wanted.
+    pub(super) missing: &'a dyn Fn(&Runs) -> u64,
+}
+
+pub(super) fn keep(context: &Context, settings: &Settings, done: FinishedRun) -> KeptRun {
+    let line = run_log::append_run(context, settings, &done);
+    (done, line)
 }
 
 /// Whether a run ends its test.
@@ -41,73 +64,86 @@ pub(super) fn ends_test(result: &RunResult<'_>, trial: &Trial) -> bool {
         || status == Status::Unknown && unsearched(trial).is_some()
 }
 
+impl Series for Repetitions<'_> {
+    type Tag = ();
+
+    fn next(&mut self, uncounted: &[&()]) -> Option<Proposal<()>> {
+        let running = uncounted.len() as u64;
+        while running < (self.missing)(self.runs) && !self.stop.is_interrupted() {
+            let before = self.runs.made.wrapping_add(running);
+            let mut next = self.prepared.clone();
+            let is_simulated = next.cluster.abilities().repeats_exactly;
+            if is_simulated || next.cluster.is_virtual() {
+                next.vary_seed(before);
+            }
+            if !is_simulated || self.needs_folder(&next) {
+                let number = before.wrapping_add(1);
+                let of = self.runs.needed.max(number);
+                next.purpose = Purpose::Regression(BatchPosition { number, of, failed: 0 });
+                return Some(((), Ok(next)));
+            }
+        }
+        None
+    }
+
+    fn ended(&mut self, (): (), outcome: Outcome) -> Result<Flow, Failure> {
+        let done = outcome?;
+        let context = &self.prepared.context;
+        let number = self.runs.made.wrapping_add(1);
+        if ends_test(&done.result(), &done.trial) {
+            self.runs.made = number;
+            self.runs.failed = Some(keep(context, self.settings, done));
+            return Ok(Flow::Stop);
+        }
+        // The next hunt repeats a run that was cut short.
+        if !self.stop.is_interrupted() {
+            let result = match done.result() {
+                result if result.is_stuck() => "no recovery",
+                result if result.has_only_known() => "no new violation",
+                _ => "no violation",
+            };
+            context.say(format!("[{number:>3}/{}]  {result}", self.runs.needed.max(number)));
+            self.runs.add(&done.trial, &done.record);
+        }
+        self.runs.keep_if_stuck(context, self.settings, done);
+        Ok(Flow::GoOn)
+    }
+}
+
+impl Repetitions<'_> {
+    /// Simulates a run without files, and counts it unless the test would keep it.
+    fn needs_folder(&mut self, prepared: &PreparedTest) -> bool {
+        let Repeated { trial, record, .. } = repeat_simulation(prepared, self.stop.interrupts());
+        if self.stop.is_interrupted() {
+            return false;
+        }
+        let is_first_stuck = self.runs.stuck.is_none() && summarize(&trial, &record).is_stuck;
+        let is_kept = is_first_stuck || ends_test(&RunResult::of(&trial), &trial);
+        if !is_kept {
+            self.runs.add(&trial, &record);
+        }
+        is_kept
+    }
+}
+
 impl Runs {
     /// Begins after `made` runs, so that simulations get new seeds.
     pub(super) fn after(made: u64, needed: u64) -> Runs {
         Runs { made, needed, ..Runs::default() }
     }
 
-    /// Performs runs until none is `missing`. Returns the one that ends the test early; only that
-    /// keeps a folder.
-    pub(super) fn perform(
+    /// Keeps the first stuck run, and removes every other run that does not end the test.
+    pub(super) fn keep_if_stuck(
         &mut self,
-        mut pool: Pool<()>,
-        (prepared, settings): (&PreparedTest, &Settings),
-        counter: &InterruptCounter,
-        missing: &dyn Fn(&Runs) -> u64,
-    ) -> Result<Option<(FinishedRun, RunLine)>, Failure> {
-        let context = &prepared.context;
-        loop {
-            let running = pool.running().count() as u64;
-            if running < missing(self) && !counter.is_interrupted() && pool.has_room() {
-                let Some(mut next) = self.next_to_store(prepared.clone(), counter) else {
-                    continue;
-                };
-                if next.cluster.is_virtual() {
-                    next.vary_seed(self.made.wrapping_add(running));
-                }
-                let (number, settings) = (self.made.wrapping_add(running + 1), settings.clone());
-                let position = BatchPosition { number, of: self.needed.max(number), failed: 0 };
-                pool.start((), next, move |next| attempt_with(next, Some(position), &settings));
-            } else if running == 0 {
-                return Ok(None);
-            } else if let Some(ended) = pool.wait() {
-                let (done, number) = (ended.result?, self.made.wrapping_add(1));
-                if ends_test(&done.result(), &done.trial) {
-                    self.made = number;
-                    let line = run_log::append_run(context, settings, &done);
-                    return Ok(Some((done, line)));
-                }
-                discard(context, &done.trial.run_id);
-                // The next hunt repeats a run that was cut short.
-                if !counter.is_interrupted() {
-                    let new = if done.result().has_only_known() { " new" } else { "" };
-                    let of = self.needed.max(number);
-                    context.say(format!("[{number:>3}/{of}]  no{new} violation"));
-                    self.add(&done.trial, &done.record);
-                }
-            }
+        context: &Context,
+        settings: &Settings,
+        done: FinishedRun,
+    ) {
+        if self.stuck.is_none() && summarize(&done.trial, &done.record).is_stuck {
+            self.stuck = Some(keep(context, settings, done));
+        } else {
+            done.discard(context);
         }
-    }
-
-    /// The next run; `None` if it is a simulation that has passed without a folder.
-    fn next_to_store(
-        &mut self,
-        mut prepared: PreparedTest,
-        counter: &InterruptCounter,
-    ) -> Option<PreparedTest> {
-        if prepared.cluster.abilities().repeats_exactly {
-            prepared.vary_seed(self.made);
-            let simulated = repeat_simulation(&prepared, counter.interrupts());
-            if counter.is_interrupted() {
-                return None;
-            }
-            if !ends_test(&RunResult::of(&simulated.trial), &simulated.trial) {
-                self.add(&simulated.trial, &simulated.record);
-                return None;
-            }
-        }
-        Some(prepared)
     }
 
     fn add(&mut self, trial: &Trial, record: &Record) {

@@ -20,8 +20,7 @@ use crate::context::Context;
 use crate::environment;
 use crate::failure::{Failure, usage};
 use crate::parallel::Pool;
-use crate::run::known::CrashMessage;
-use crate::run::report_page;
+use crate::run::{JudgedRun, report_page};
 use crate::settings::Settings;
 use crate::store::stored::StoredRun;
 use crate::store::{find_run, report_name};
@@ -52,15 +51,14 @@ pub fn find_inevitable(
     let (system, maelstrom) = (settings.system.clone(), settings.maelstrom.clone());
     let prepared = file.prepare(&Settings { system, maelstrom, ..Settings::default() }, context)?;
     environment::require_room(&context.store, 0)?;
-    let jobs = Pool::<()>::new(settings.jobs, &prepared)?.width();
+    let jobs = Pool::<()>::new(settings.jobs, &prepared, &Settings::default())?.width() as u64;
     let counter = context.count_interrupts()?;
-    let crash = CrashMessage::of(
-        &violation.checker,
-        (&stored.trial, record),
-        &stored.folder,
-        &context.known,
-    );
-    let original = Original { stored, record, violation, crash, file, prepared, counter };
+    let run = JudgedRun { trial: &stored.trial, record, folder: Some(&stored.folder) };
+    let failures = run.failures(&context.known);
+    let own = failures.into_iter().find(|it| it.is_part_of(violation));
+    // A known finding can be examined too.
+    let target = own.unwrap_or_else(|| run.violation(violation.clone()));
+    let original = Original { stored, record, violation, target, file, prepared, counter };
     context.say(format!("continue {}   at most {budget} runs", stored.folder.id()));
     original.repeat(&Looking::default())?;
     let search = search(&original, budget, jobs)?;
@@ -92,7 +90,7 @@ fn violation_of(stored: &StoredRun) -> Result<&Finding, Failure> {
     })
 }
 
-fn search(original: &Original<'_>, budget: u64, jobs: usize) -> Result<Search, Failure> {
+fn search(original: &Original<'_>, budget: u64, jobs: u64) -> Result<Search, Failure> {
     let trial = &original.stored.trial;
     let end = trial.phases.iter().filter_map(|it| it.ended).max().unwrap_or_default();
     let mut search = Search::new(original.violation.at, end, budget);

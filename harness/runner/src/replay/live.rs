@@ -3,7 +3,6 @@
 use std::time::Instant;
 
 use serde_json::json;
-use tribunal_engine::RunFolder;
 use tribunal_history::properties::INVARIANTS;
 use tribunal_history::{Nanos, RunLine, Status};
 
@@ -15,11 +14,10 @@ use crate::context::Context;
 use crate::environment;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
-use crate::observer::interrupts::InterruptCounter;
-use crate::parallel::{Pool, refuse_jobs};
-use crate::plan::PreparedTest;
+use crate::parallel::{Flow, Order, Outcome, Pool, Proposal, Series, drive, refuse_jobs};
+use crate::plan::{PreparedTest, Purpose};
 use crate::replay::ReplaySettings;
-use crate::run::{FailureKind, FinishedRun, attempt, failure_kinds, run_log};
+use crate::run::{FinishedRun, JudgedRun, Violation, failure_kinds, run_log};
 use crate::settings::{BatchSettings, FullStatus, Settings};
 use crate::store::discard;
 use crate::store::stored::StoredRun;
@@ -42,11 +40,14 @@ pub(super) fn play(
     let (prepared, left_out) = plan_for_cluster(context, settings, stored, cluster)?;
     let batch = BatchSettings { jobs: settings.jobs, ..BatchSettings::default() };
     refuse_jobs(&Settings { batch, ..Settings::default() }, &prepared)?;
-    let pool = Pool::new(settings.jobs, &prepared)?;
+    let pool = Pool::new(settings.jobs, &prepared, &Settings::default())?;
     environment::require_room(&context.store, 0)?;
     let interrupt_counter = context.count_interrupts()?;
-    let recorded_failures = failure_kinds(&stored.trial);
-    announce(stored, settings, &prepared, &recorded_failures, times);
+    let record = stored.record(context)?;
+    let original =
+        JudgedRun { trial: &stored.trial, record: &record, folder: Some(&stored.folder) };
+    let recorded_failures = original.forbidden();
+    announce(stored, settings, &prepared, times);
     let mut replay_run = RunningReplay {
         context,
         id: stored.folder.id(),
@@ -55,19 +56,18 @@ pub(super) fn play(
         kept_folders: KeptFolders::new(&BatchSettings::default())?,
         tally: Tally::default(),
         times,
+        prepared,
+        started: 0,
+        ended: 0,
         made: 0,
+        fatal: None,
         kept: Vec::new(),
         left_out,
         is_bug: false,
     };
     let begun = Instant::now();
-    // Each run makes itself the store's `latest`, but most of them are removed afterwards. So
-    // restore this link at the end.
-    let latest = RunFolder::find(&context.store, "latest");
-    let fatal = replay_run.run_all(pool, &prepared, &interrupt_counter);
-    if let Some(error) = latest.ok().and_then(|latest| latest.make_latest(&context.store).err()) {
-        context.say(format!("warning: {error}"));
-    }
+    drive(pool, &mut replay_run, Order::AsEnded, &interrupt_counter).result?;
+    let fatal = replay_run.fatal.take();
     if replay_run.made == 0
         && let Some(failure) = fatal
     {
@@ -82,13 +82,7 @@ pub(super) fn play(
     ))
 }
 
-fn announce(
-    stored: &StoredRun,
-    settings: &ReplaySettings,
-    prepared: &PreparedTest,
-    recorded_failures: &[FailureKind],
-    times: u64,
-) {
+fn announce(stored: &StoredRun, settings: &ReplaySettings, prepared: &PreparedTest, times: u64) {
     let PreparedTest { plan, context, .. } = prepared;
     let targets = match settings.keeps_targets {
         Some(true) => "recorded targets",
@@ -105,7 +99,7 @@ fn announce(
         counted(times as usize, "time"),
         counted(plan.schedule.faults.len(), "fault")
     ));
-    match recorded_failures {
+    match &failure_kinds(&stored.trial)[..] {
         [] => context.say("  the run did not fail, so any failure is new"),
         some => {
             let words: Vec<String> = some.iter().map(ToString::to_string).collect();
@@ -142,12 +136,17 @@ struct RunningReplay<'a> {
     id: String,
     repeat: String,
     /// Failures of the replayed run.
-    recorded_failures: Vec<FailureKind>,
+    recorded_failures: Vec<Violation>,
     kept_folders: KeptFolders,
     tally: Tally,
     times: u64,
-    /// Number of completed runs.
+    prepared: PreparedTest,
+    started: u64,
+    ended: u64,
+    /// Number of runs that were not interrupted.
     made: u64,
+    /// Error after which no run starts.
+    fatal: Option<Failure>,
     /// Ids of runs whose folders are kept.
     kept: Vec<String>,
     /// Descriptions of the options and faults that the replay omits.
@@ -156,50 +155,44 @@ struct RunningReplay<'a> {
     is_bug: bool,
 }
 
-impl RunningReplay<'_> {
-    /// Performs the runs. Returns the error that ended the replay, if there was one.
-    fn run_all(
-        &mut self,
-        mut pool: Pool<()>,
-        prepared: &PreparedTest,
-        interrupt_counter: &InterruptCounter,
-    ) -> Option<Failure> {
-        let (mut started, mut ended, mut fatal) = (0, 0, None);
-        loop {
-            while fatal.is_none()
-                && started < self.times
-                && !interrupt_counter.is_interrupted()
-                && pool.has_room()
-            {
-                started += 1;
-                let position =
-                    BatchPosition { number: started, of: self.times, failed: self.tally.failed() };
-                let mut next = prepared.clone();
-                if next.cluster.is_virtual() {
-                    next.vary_seed(started - 1);
-                }
-                pool.start((), next, move |it| attempt(it, Some(position)));
-            }
-            if pool.is_idle() {
-                return fatal;
-            }
-            match pool.wait().map(|it| it.result) {
-                None => {}
-                Some(Err(failure)) => fatal = fatal.or(Some(failure)),
-                Some(Ok(done)) => {
-                    ended += 1;
-                    self.store_run(ended, &done);
-                    // A problem of the machine would affect the next run as well.
-                    fatal = fatal.or(done.failure.filter(|it| it.status == Status::Environment));
-                }
-            }
+impl Series for RunningReplay<'_> {
+    type Tag = ();
+
+    fn next(&mut self, _: &[&()]) -> Option<Proposal<()>> {
+        if self.fatal.is_some() || self.started == self.times {
+            return None;
         }
+        let mut next = self.prepared.clone();
+        if next.cluster.is_virtual() {
+            next.vary_seed(self.started);
+        }
+        self.started += 1;
+        let failed = self.tally.failed();
+        next.purpose =
+            Purpose::Replay(BatchPosition { number: self.started, of: self.times, failed });
+        Some(((), Ok(next)))
     }
 
+    fn ended(&mut self, (): (), outcome: Outcome) -> Result<Flow, Failure> {
+        let fatal = match outcome {
+            Err(failure) => Some(failure),
+            Ok(done) => {
+                self.ended += 1;
+                self.store_run(self.ended, &done);
+                // A problem of the machine would affect the next run as well.
+                done.failure.filter(|it| it.status == Status::Environment)
+            }
+        };
+        self.fatal = self.fatal.take().or(fatal);
+        Ok(Flow::GoOn)
+    }
+}
+
+impl RunningReplay<'_> {
     /// Counts a run, stores its log line, and keeps its folder if the run failed.
     fn store_run(&mut self, number: u64, done: &FinishedRun) {
         if done.failure.as_ref().is_some_and(|it| it.status == Status::Environment) {
-            discard(self.context, &done.trial.run_id);
+            done.discard(self.context);
             return;
         }
         self.is_bug |= done.status() == Status::Bug;
@@ -279,7 +272,7 @@ impl RunningReplay<'_> {
         for words in &self.left_out {
             lines.push(format!("  left out: {words}"));
         }
-        if self.recorded_failures.iter().any(|failing| failing.checker == INVARIANTS) {
+        if self.recorded_failures.iter().any(|failing| failing.finding.checker == INVARIANTS) {
             lines.push(
                 "  the run violated an invariant, which only the simulator checks: here it is visible \
                  only in the results of clients".into(),

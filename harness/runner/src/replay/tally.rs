@@ -6,7 +6,7 @@ use serde::Serialize;
 use tribunal_history::{Injection, Record, Status, with_thousands};
 
 use super::rate::Rate;
-use crate::run::{FailureKind, FinishedRun, Strictness, failure_kinds};
+use crate::run::{FinishedRun, Violation};
 
 /// Largest number of reasons or failures that a table row lists.
 const LISTED_MAX: usize = 5;
@@ -14,12 +14,12 @@ const LISTED_MAX: usize = 5;
 /// Result of one run, compared with the replayed run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Ending {
-    /// The run violated a promise that the replayed run violated.
-    Same(FailureKind),
-    /// The run failed, but violated only other promises.
-    Other(FailureKind),
+    /// The run has a failure of the replayed run, with this title.
+    Same(String),
+    /// The run has only other failures.
+    Other(String),
     /// The run has a violation, but something other than the system may have caused it.
-    Unconfirmed(FailureKind),
+    Unconfirmed(String),
     /// The run passed.
     Passed,
     /// The run was inconclusive, for this reason.
@@ -31,15 +31,29 @@ pub(super) enum Ending {
 }
 
 impl Ending {
-    /// Classifies a run. `recorded_failures` contains the failures of the replayed run.
-    pub(super) fn of(done: &FinishedRun, recorded_failures: &[FailureKind]) -> Ending {
-        let found = failure_kinds(&done.trial);
+    /// Classifies a run. `recorded` are the failures of the replayed run.
+    pub(super) fn of(done: &FinishedRun, recorded: &[Violation]) -> Ending {
+        let run = done.judged();
+        let found = run.forbidden();
         let status = done.status();
-        match (same_failure(&found, recorded_failures), status) {
-            (Some(same), Status::Invalid) => return Ending::Same(same.clone()),
-            (None, Status::Invalid) if !found.is_empty() => return Ending::Other(found[0].clone()),
-            _ if !found.is_empty() => return Ending::Unconfirmed(found[0].clone()),
-            _ => {}
+        let is_same = |new: &&Violation| {
+            recorded
+                .iter()
+                .any(|old| old.identity().is_repeated_by(&new.signature, run.conditions()))
+        };
+        match (found.first(), found.iter().find(is_same)) {
+            (None, _) => {}
+            (Some(first), _) if status != Status::Invalid => {
+                return Ending::Unconfirmed(first.kind().to_string());
+            }
+            (_, Some(same)) => return Ending::Same(same.kind().to_string()),
+            (Some(first), None) => {
+                let alike = recorded.iter().find(|old| old.kind() == first.kind());
+                return Ending::Other(match alike {
+                    Some(old) => first.title_beside(old),
+                    None => first.kind().to_string(),
+                });
+            }
         }
         match status {
             Status::Valid => Ending::Passed,
@@ -61,15 +75,6 @@ impl Ending {
             Ending::Interrupted => "interrupted".into(),
         }
     }
-}
-
-/// Failure among `found` that violates the same promise as a recorded one, if possible with the
-/// same anomaly. On a live cluster, timing decides which anomaly a bug shows first.
-fn same_failure<'a>(found: &'a [FailureKind], recorded: &[FailureKind]) -> Option<&'a FailureKind> {
-    let first_same = |strictness| {
-        found.iter().find(|new| recorded.iter().any(|old| old.is_same(new, strictness)))
-    };
-    first_same(Strictness::Anomaly).or_else(|| first_same(Strictness::Property))
 }
 
 /// Reason why a run was inconclusive: its first failed gate.
@@ -114,8 +119,8 @@ impl Tally {
     /// Counts a run. Ignores interrupted runs.
     pub(super) fn add(&mut self, ending: &Ending, record: &Record) {
         let (counts, kind) = match ending {
-            Ending::Same(failing) => (&mut self.same, failing.to_string()),
-            Ending::Other(failing) => (&mut self.other, failing.to_string()),
+            Ending::Same(failing) => (&mut self.same, failing.clone()),
+            Ending::Other(failing) => (&mut self.other, failing.clone()),
             Ending::Unconfirmed(_) => {
                 self.unconfirmed += 1;
                 (&mut self.unknown, ending.describe())
@@ -229,22 +234,14 @@ fn listed(counts: &BTreeMap<String, u64>) -> String {
 mod tests {
     use super::*;
 
-    fn failing(anomaly: &str) -> FailureKind {
-        FailureKind { is_expected: false, checker: "linearizable".into(), anomaly: anomaly.into() }
+    fn failing(anomaly: &str) -> String {
+        format!("linearizable: {anomaly}")
     }
 
     fn tally(endings: &[Ending]) -> Tally {
         let mut tally = Tally::default();
         endings.iter().for_each(|ending| tally.add(ending, &Record::default()));
         tally
-    }
-
-    #[test]
-    fn another_anomaly_of_the_same_promise_is_the_same_failure() {
-        let crash = FailureKind { checker: "no-crash".into(), ..failing("unasked exit") };
-        let found = [crash, failing("lost write"), failing("stale read")];
-        let same = |count| same_failure(&found[..count], &[failing("stale read")]);
-        assert_eq!([same(1), same(2), same(3)], [None, Some(&found[1]), Some(&found[2])]);
     }
 
     #[test]

@@ -11,7 +11,6 @@ use tribunal_history::{Check, Claim, GateKind};
 
 use super::FinishedRun;
 use crate::clusters::Driver;
-use crate::context::Context;
 use crate::plan::PreparedTest;
 use crate::{environment, suggest};
 
@@ -61,8 +60,7 @@ pub(super) fn unreported(claim: &Claim, folder: &RunFolder) -> Option<Check> {
 
 impl FinishedRun {
     /// The assertions that the run has stored. Most runs have none.
-    pub(crate) fn assertions(&self, context: &Context) -> Vec<Assertion> {
-        let folder = RunFolder::find(&context.store, &self.trial.run_id);
-        folder.and_then(|it| it.read_json(ASSERTIONS_FILE)).unwrap_or_default()
+    pub(crate) fn assertions(&self) -> Vec<Assertion> {
+        self.folder.read_json(ASSERTIONS_FILE).unwrap_or_default()
     }
 }

@@ -38,15 +38,14 @@ const NAMES_MAX: u32 = 100;
 
 /// Performs the run of a prepared plan and writes its folder.
 ///
-/// `position` is the run's position in a batch. The batch then reports the result. The settings
-/// decide what stays in the folder: the limits of node data, and `--fail-on` for the JUnit file.
+/// The settings decide what stays in the folder: the limits of node data, and `--fail-on` for the
+/// JUnit file.
 ///
 /// # Errors
 /// If the run cannot start, because the store is not writable or the machine does not meet a
 /// requirement.
 pub(crate) fn attempt_once(
     prepared: PreparedTest,
-    position: Option<BatchPosition>,
     settings: &Settings,
     patience: Patience,
 ) -> Result<FinishedRun, Failure> {
@@ -55,6 +54,7 @@ pub(crate) fn attempt_once(
     let limits = DataLimits::of(settings)?;
     let context = prepared.context.clone();
     let store = &context.store;
+    let purpose = prepared.purpose;
     environment::require_room(store, ROOM_BYTES)?;
     environment::require_files(&prepared.plan)?;
     require_programs(&prepared)?;
@@ -62,7 +62,7 @@ pub(crate) fn attempt_once(
     let limits = if has_password { limits.for_password(settings) } else { limits };
     live_cluster::require_program(&prepared)?;
     let started = environment::wall_clock();
-    let folder = new_folder(store, &started, &prepared.plan)?;
+    let folder = new_folder(&started, &prepared)?;
     if prepared.compresses {
         let created = folder.compress_history();
         created.map_err(|error| environment_failure("cannot store the history", &error))?;
@@ -72,22 +72,20 @@ pub(crate) fn attempt_once(
     begun.environment = environment::describe(&prepared.plan);
     begun.environment.facts.extend(prepared.test().groups_line().map(|it| ("groups".into(), it)));
     write_inputs(&folder, &begun, prepared.test())?;
-    if position.is_none() {
+    if purpose.position().is_none() {
         announce(&context, &begun);
         if let Some(groups) = prepared.test().groups_line() {
             context.say(format!("  groups: {groups}"));
         }
     }
     let catchable =
-        AssertUnwindSafe(|| perform(begun.clone(), &folder, origin, prepared, position, patience));
+        AssertUnwindSafe(|| perform(begun.clone(), &folder, origin, prepared, patience));
     let mut done = match catch_unwind(catchable) {
         Ok(done) => done?,
         Err(panic) => post_run::panicked(&context, begun, &folder, &*panic),
     };
-    let is_batch = settings.batch.runs.is_some();
-    if position.is_some() {
-        super::world::announce_repetition(&context, &done.trial, is_batch);
-    }
+    super::world::announce_repetition(&context, &done.trial, purpose);
+    let is_batch = purpose.shares_evidence();
     let status = done.result().status(View { in_batch: is_batch, ..View::ALONE });
     let is_discarded = is_batch && !settings.batch.keep_all && done.status() == Status::Valid;
     if owns_nodes
@@ -100,11 +98,11 @@ pub(crate) fn attempt_once(
         }
         done.trial.health.push(row);
         if done.unsaved.is_none() {
-            done.unsaved = done.write_again(&folder).err().map(|error| error.to_string());
+            done.unsaved = done.write_again().err().map(|error| error.to_string());
         }
     }
     if done.unsaved.is_none() {
-        let written = write_accepted_junit(&done, &folder, settings);
+        let written = write_accepted_junit(&done, settings);
         done.unsaved = written.err().map(|error| error.to_string());
     }
     done.took = origin.elapsed().into();
@@ -114,13 +112,12 @@ pub(crate) fn attempt_once(
 /// Replaces the JUnit file of a run whose failure `--fail-on` accepts.
 pub(super) fn write_accepted_junit(
     done: &FinishedRun,
-    folder: &RunFolder,
     settings: &Settings,
 ) -> Result<(), StoreError> {
     if !FullStatus::of_run(done).is_accepted(&settings.fail_on) {
         return Ok(());
     }
-    folder.replace("junit.xml", accepted_junit(&done.trial, &done.record).as_bytes())
+    done.folder.replace("junit.xml", accepted_junit(&done.trial, &done.record).as_bytes())
 }
 
 /// Checks that the programs of a system are installed.
@@ -146,15 +143,13 @@ fn perform(
     folder: &RunFolder,
     origin: Instant,
     mut prepared: PreparedTest,
-    position: Option<BatchPosition>,
     patience: Patience,
 ) -> Result<FinishedRun, Failure> {
     if let clusters::Driver::Simulator = prepared.cluster.driver {
-        let is_first_failure = position.is_none_or(|it| it.failed == 0);
-        return perform_simulated(begun, folder, &prepared, is_first_failure);
+        return perform_simulated(begun, folder, &prepared);
     }
     if prepared.cluster.is_virtual() {
-        return super::world::perform(begun, folder, prepared, position, patience);
+        return super::world::perform(begun, folder, prepared, patience);
     }
     let runtime = background_runtime()?;
     let (program, observer) = (prepared.context.program.as_deref(), &prepared.context.observer);
@@ -169,6 +164,7 @@ fn perform(
     let token = (environment::token()?, environment::token()?);
     let (counter, interrupts) = InterruptCounter::with_receiver(&**observer)?;
     let (progress, watching) = watch::channel(Progress::default());
+    let position = prepared.purpose.position();
     let follower =
         runtime.spawn(follow(watching, Arc::clone(observer), prepared.plan.clone(), position));
     let run_output =
@@ -215,7 +211,6 @@ fn perform_simulated(
     begun: Trial,
     folder: &RunFolder,
     prepared: &PreparedTest,
-    is_first_failure: bool,
 ) -> Result<FinishedRun, Failure> {
     let counter = prepared.context.count_interrupts()?;
     let interrupts = counter.interrupts();
@@ -229,8 +224,7 @@ fn perform_simulated(
     if trial.violations().next().is_some() {
         record.messages = sim::messages(folder, prepared, (&trial, &record), interrupts);
         crate::run::causes::note_applied_twice(&mut trial, &record, prepared);
-        // A batch with many failures would spend most of its time on these experiments.
-        if is_first_failure && !RunResult::of(&trial).has_only_known() {
+        if prepared.purpose.gets_experiments() && !RunResult::of(&trial).has_only_known() {
             trial.removals = crate::run::causes::removals(prepared, &trial, &record, interrupts);
         }
     }
@@ -299,12 +293,16 @@ pub(super) fn environment_failure(what: &str, error: &dyn std::fmt::Display) -> 
 
 /// Creates the folder of a new run. Runs with the same second and seed get different folders, even
 /// if they start at the same moment, because creating a folder is atomic.
-fn new_folder(store: &Path, started: &str, plan: &Plan) -> Result<RunFolder, Failure> {
-    let first = format!("{}-{}", started.replace(':', "-"), plan.seed);
+fn new_folder(started: &str, prepared: &PreparedTest) -> Result<RunFolder, Failure> {
+    let create = match prepared.purpose.is_follow_up() {
+        true => RunFolder::create_aside,
+        false => RunFolder::create,
+    };
+    let first = format!("{}-{}", started.replace(':', "-"), prepared.plan.seed);
     let mut attempt = 1;
     loop {
         let name = if attempt == 1 { first.clone() } else { format!("{first}-{attempt}") };
-        match RunFolder::create(store, &name) {
+        match create(&prepared.context.store, &name) {
             Ok(folder) => return Ok(folder),
             Err(error) if error.is_taken() && attempt < NAMES_MAX => attempt += 1,
             Err(error) => {

@@ -3,24 +3,16 @@
 
 mod add;
 mod comparison;
-mod crash_message;
-mod crashes;
 mod spelling;
 mod survivors;
-mod violation;
 
 pub use add::{Addition, add_known};
 pub(crate) use comparison::Comparer;
-pub(crate) use crash_message::CrashMessage;
 
-use tribunal_engine::RunFolder;
 use tribunal_history::anomalies::UNASKED_EXIT;
-use tribunal_history::known::Signature;
 use tribunal_history::properties::NO_CRASH;
 use tribunal_history::{Check, GateKind, Trial};
 
-use super::FinishedRun;
-use crate::context::Context;
 use crate::plan::PreparedTest;
 
 /// Gate that fails if known violations may hide others.
@@ -51,13 +43,4 @@ pub(super) fn go_past_known(prepared: &mut PreparedTest) {
         .of_system(&prepared.plan.system)
         .any(|it| it.anomaly == UNASKED_EXIT)
         && !prepared.claim().rungs.iter().any(|level| level.permits(NO_CRASH, UNASKED_EXIT));
-}
-
-impl FinishedRun {
-    /// Signatures of the violations that the run shows.
-    pub(crate) fn signatures(&self, context: &Context) -> Vec<Signature> {
-        let folder = RunFolder::find(&context.store, &self.trial.run_id).ok();
-        let shown = violation::shown(&self.trial, &self.record, folder.as_ref());
-        shown.into_iter().map(|it| it.signature).collect()
-    }
 }

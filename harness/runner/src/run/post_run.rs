@@ -184,6 +184,7 @@ pub(super) fn save(mut trial: Trial, record: Record, folder: &RunFolder) -> Fini
     FinishedRun {
         trial,
         record,
+        folder: folder.clone(),
         report,
         trace: None,
         unsaved,
@@ -258,6 +259,7 @@ pub(super) fn panicked(
             FinishedRun {
                 trial,
                 record: Record::default(),
+                folder: folder.clone(),
                 report,
                 trace: None,
                 unsaved: Some("it has no report".into()),

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_checkers::{Budget, Checker, NoCrash};
-use tribunal_engine::{RunFolder, give_verdict, set_expected_apart};
+use tribunal_engine::{give_verdict, set_expected_apart};
 use tribunal_history::known::Sighting;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
@@ -18,11 +18,9 @@ use super::recovery::{Patience, is_obstacle};
 use super::{FinishedRun, attempt_once};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::observer::BatchPosition;
 use crate::plan::PreparedTest;
 use crate::run::run_log;
 use crate::settings::Settings;
-use crate::store::discard;
 
 /// Largest number of repetitions of one run.
 const REPETITIONS_MAX: usize = 2;
@@ -102,45 +100,27 @@ impl Question {
 ///
 /// # Errors
 /// As [`attempt_once`].
-pub(crate) fn attempt_with(
-    prepared: PreparedTest,
-    position: Option<BatchPosition>,
-    settings: &Settings,
-) -> Result<FinishedRun, Failure> {
-    repeating(prepared, position, settings, &[Question::Stall, Question::Recovery, Question::Start])
-}
-
-/// As [`attempt_with`], for a caller that repeats one failure many times anyway. It repeats a run
-/// only where the finding itself takes two runs.
-pub(crate) fn reproduce(
-    prepared: PreparedTest,
-    position: Option<BatchPosition>,
-    settings: &Settings,
-) -> Result<FinishedRun, Failure> {
-    repeating(prepared, position, settings, &[Question::Recovery, Question::Start])
-}
-
-/// As [`reproduce`], with the default settings.
-pub(crate) fn attempt(
-    prepared: PreparedTest,
-    position: Option<BatchPosition>,
-) -> Result<FinishedRun, Failure> {
-    reproduce(prepared, position, &Settings::default())
+pub(crate) fn attempt(prepared: PreparedTest, settings: &Settings) -> Result<FinishedRun, Failure> {
+    let questions: &[Question] = match prepared.purpose.is_follow_up() {
+        // Only these findings take two runs.
+        true => &[Question::Recovery, Question::Start],
+        false => &[Question::Stall, Question::Recovery, Question::Start],
+    };
+    repeating(prepared, settings, questions)
 }
 
 fn repeating(
     mut prepared: PreparedTest,
-    position: Option<BatchPosition>,
     settings: &Settings,
     questions: &[Question],
 ) -> Result<FinishedRun, Failure> {
     go_past_known(&mut prepared);
     if !can_repeat(&prepared) {
-        return attempt_once(prepared, position, settings, Patience::Planned);
+        return attempt_once(prepared, settings, Patience::Planned);
     }
     let context = &prepared.context;
     let interrupts = context.count_interrupts()?;
-    let first = attempt_once(prepared.clone(), position, settings, Patience::Planned)?;
+    let first = attempt_once(prepared.clone(), settings, Patience::Planned)?;
     let Some(question) = Question::of(&first).filter(|it| questions.contains(it)) else {
         return Ok(first);
     };
@@ -158,9 +138,9 @@ fn repeating(
         context.say(format!("repeating the run ({} of at most {most}): {reason}", runs.len()));
         // After a known crash the repetition counts, so its own questions need answers.
         let again = if question == Question::Start && has_entries(&prepared) {
-            repeating(prepared.clone(), position, settings, &[Question::Stall, Question::Recovery])
+            repeating(prepared.clone(), settings, &[Question::Stall, Question::Recovery])
         } else {
-            attempt_once(prepared.clone(), position, settings, patience)
+            attempt_once(prepared.clone(), settings, patience)
         };
         match again {
             Ok(again) => {
@@ -188,7 +168,7 @@ fn repeating(
         doubt_recovery(&mut runs[0]);
         compare_late(context, &mut runs[0]);
     }
-    Ok(conclude(context, settings, runs, is_answered, &reason))
+    Ok(conclude(&prepared, settings, runs, is_answered, &reason))
 }
 
 /// A simulation would end the same way, and servers that Tribunal does not start keep the data of
@@ -203,12 +183,13 @@ fn can_repeat(prepared: &PreparedTest) -> bool {
 /// Chooses the run that counts. Of the others, keeps those that have a violation or an error of
 /// their own.
 fn conclude(
-    context: &Context,
+    prepared: &PreparedTest,
     settings: &Settings,
     mut runs: Vec<FinishedRun>,
     is_answered: bool,
     reason: &str,
 ) -> FinishedRun {
+    let context = &prepared.context;
     let count = runs.len();
     let first = |is_meant: &dyn Fn(&FinishedRun) -> bool| runs.iter().position(is_meant);
     let chosen = first(&|it| it.result().status(View::APART) == Status::Invalid)
@@ -227,7 +208,7 @@ fn conclude(
         {
             run_log::append_run(context, settings, &other);
         } else {
-            discard(context, &other.trial.run_id);
+            other.discard(context);
         }
     }
     done.trial.health.push(Check {
@@ -237,10 +218,13 @@ fn conclude(
         remedy: String::new(),
         shared: false,
     });
-    let written = RunFolder::find(&context.store, &done.trial.run_id).and_then(|folder| {
-        done.write_again(&folder)?;
-        super::attempt::write_accepted_junit(&done, &folder, settings)?;
-        folder.make_latest(&context.store)
+    let written = done.write_again().and_then(|()| {
+        super::attempt::write_accepted_junit(&done, settings)?;
+        if prepared.purpose.is_follow_up() {
+            Ok(())
+        } else {
+            done.folder.make_latest(&context.store)
+        }
     });
     done.unsaved = done.unsaved.or(written.err().map(|error| error.to_string()));
     done
@@ -263,13 +247,12 @@ fn blame_for_start(crashed: &mut FinishedRun) {
 /// Compares a violation that only repetitions have shown with the known findings. Beside an earlier
 /// one it stays new.
 fn compare_late(context: &Context, done: &mut FinishedRun) {
-    let FinishedRun { trial, record, .. } = done;
+    let FinishedRun { trial, record, folder, .. } = done;
     if Sighting::of_trial(trial).next().is_some() {
         return;
     }
-    let folder = RunFolder::find(&context.store, &trial.run_id).ok();
     let comparer =
-        Comparer { record, folder: folder.as_ref(), checks: None, budget: &Budget::DEFAULT };
+        Comparer { record, folder: Some(folder), checks: None, budget: &Budget::DEFAULT };
     comparer.apply(trial, &context.known, false);
 }
 
@@ -280,8 +263,7 @@ fn note_known(context: &Context, counted: &mut Trial, other: &FinishedRun) {
             counted.health.push(row);
         }
     }
-    let folder = RunFolder::find(&context.store, &other.trial.run_id);
-    if let Err(error) = folder.and_then(|folder| other.write_again(&folder)) {
+    if let Err(error) = other.write_again() {
         context.say(format!("warning: {error}"));
     }
 }

@@ -7,14 +7,13 @@ use std::sync::atomic::AtomicU32;
 use tribunal_history::known::Sighting;
 use tribunal_history::properties::CONVERGES;
 use tribunal_history::{
-    Check, CoverageMark, EventKind, FaultRecord, Nanos, PartitionTotals, Phase, PhaseSpan, Record,
-    RunResult, RunState, Seed, Status, Trial, Verdict, View,
+    Check, CoverageMark, EventKind, FaultRecord, Nanos, PartitionTotals, Phase, Record, RunResult,
+    RunState, Seed, Status, Trial, Verdict, View,
 };
 use tribunal_reports::partition_totals;
 
-use super::failure_kind::{FailureKind, expected_failure_kinds, timed_failures};
 use super::known::unsearched;
-use super::{FinishedRun, post_run, trial};
+use super::{FailureKind, FinishedRun, JudgedRun, expected_failure_kinds, post_run, trial};
 use crate::plan::{PreparedTest, run_options};
 use crate::run::sim;
 use crate::run::sim::SimDetails;
@@ -31,6 +30,8 @@ pub(crate) struct SimSummary {
     pub is_missed: bool,
     /// Whether the run has a violation that the claim does not allow, whatever its status.
     pub has_violation: bool,
+    /// Whether the system itself may be the reason why the run has no verdict.
+    pub is_stuck: bool,
     /// Whether the run has violations, and all are known. The fields above then ignore them.
     pub is_known: bool,
     /// Failed gate, if they may hide others.
@@ -104,6 +105,7 @@ pub(crate) fn inspected_summary(
         status: if prepared.context.own.is_empty() { Status::Bug } else { Status::Harness },
         is_missed: false,
         has_violation: false,
+        is_stuck: false,
         is_known: false,
         unsearched: None,
         sightings: Vec::new(),
@@ -137,6 +139,7 @@ pub(crate) fn summarize(trial: &Trial, record: &Record) -> SimSummary {
     let result = RunResult::of(trial);
     let is_known = result.has_only_known();
     SimSummary {
+        is_stuck: result.is_stuck() && could_recover(trial, record),
         is_known,
         unsearched: unsearched(trial).filter(|_| is_known).cloned(),
         sightings: Sighting::of_trial(trial).collect(),
@@ -159,6 +162,17 @@ pub(crate) fn summarize(trial: &Trial, record: &Record) -> SimSummary {
         lasted: Nanos::ZERO,
         shared_gates,
     }
+}
+
+/// Whether the cluster and the faults left the system all that it needs to recover.
+fn could_recover(trial: &Trial, record: &Record) -> bool {
+    let takes_a_node = |fault: &FaultRecord| {
+        let mut targets = fault.resolved.iter().flat_map(|it| &it.nodes);
+        fault.is_installed() && fault.planned.is_departure()
+            || targets.any(|node| fault.damages_files_of(*node))
+    };
+    !trial.health.iter().any(super::recovery::is_obstacle)
+        && !record.faults.iter().any(takes_a_node)
 }
 
 impl SimSummary {
@@ -214,34 +228,10 @@ pub(crate) fn repeat_simulation(prepared: &PreparedTest, interrupts: &AtomicU32)
     Repeated { trial, record, details }
 }
 
-/// Kinds of failure and the record of a simulation.
-pub(crate) struct Examined {
-    /// Kinds of failure, in the order of [`timed_failures`].
-    pub failing: Vec<FailureKind>,
-    /// Time of the first failure of each kind, since the start of the load.
-    times: Vec<Option<Nanos>>,
-    /// History, faults and node events.
-    pub record: Record,
-    /// Phases of the run.
-    pub phases: Vec<PhaseSpan>,
-    /// Number of events in the simulation.
-    pub events: u64,
-}
-
-impl Examined {
-    /// Time of the first failure of this kind. `None` if the run has no such failure,
-    /// `Some(None)` if the time is unknown.
-    pub(crate) fn fails_as(&self, failing: &FailureKind) -> Option<Option<Nanos>> {
-        let number = self.failing.iter().position(|it| it == failing)?;
-        Some(self.times[number])
+impl Repeated {
+    pub(crate) const fn judged(&self) -> JudgedRun<'_> {
+        JudgedRun { trial: &self.trial, record: &self.record, folder: None }
     }
-}
-
-/// Simulates and checks a run, and collects its kinds of failure.
-pub(crate) fn examine(prepared: &PreparedTest, interrupts: &AtomicU32) -> Examined {
-    let Repeated { trial, record, details } = repeat_simulation(prepared, interrupts);
-    let (failing, times) = timed_failures(&trial).into_iter().unzip();
-    Examined { failing, times, record, phases: trial.phases, events: details.events }
 }
 
 #[cfg(test)]
@@ -261,6 +251,7 @@ mod tests {
         let folder = RunFolder::create(store.path(), "a").unwrap();
         let begun = crate::run::begun_for_tests(&folder, &prepared);
         FinishedRun {
+            folder: tribunal_engine::RunFolder::at("unused".into()),
             trial: Trial { verdict, state: RunState::Finished, ..begun },
             record: Record::default(),
             report: PathBuf::new(),
@@ -280,6 +271,7 @@ mod tests {
             status: Status::Invalid,
             is_missed: false,
             has_violation: false,
+            is_stuck: false,
             is_known: false,
             unsearched: None,
             sightings: Vec::new(),

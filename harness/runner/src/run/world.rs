@@ -31,9 +31,8 @@ use super::message_diagram::{end_of_diagram, keep_exchanges};
 use super::{FinishedRun, Patience, post_run};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
-use crate::plan::PreparedTest;
+use crate::plan::{self, PreparedTest};
 use crate::store::bundle::WORLD_FILE;
 use inputs::Inputs;
 use outside::{Launch, Purpose};
@@ -52,11 +51,11 @@ pub(super) fn perform(
     begun: Trial,
     folder: &RunFolder,
     mut prepared: PreparedTest,
-    position: Option<BatchPosition>,
     patience: Patience,
 ) -> Result<FinishedRun, Failure> {
     let counter = prepared.context.count_interrupts()?;
     let (inputs, original) = (Inputs::of(&prepared, patience), prepared.clone());
+    let position = prepared.purpose.position();
     let purpose = Purpose::First(position);
     let launch = Launch { prepared: &original, inputs: &inputs, folder, purpose };
     // The ledger stays empty. It tells other commands that the run is in progress.
@@ -73,7 +72,7 @@ pub(super) fn perform(
         || position.is_none() && trial.violations().next().is_some();
     let file = ended.fingerprint.map(|fingerprint| WorldFile::new(inputs, fingerprint));
     let mut unverified = None;
-    if has_violation && !prepared.is_try || prepared.verify {
+    if has_violation && prepared.purpose.gets_second_run() || prepared.verify {
         let row = match &file {
             _ if counter.is_interrupted() => GateKind::RepeatsExactly.row("it was interrupted"),
             None => GateKind::RepeatsExactly.row("its world did not reach its end"),
@@ -108,14 +107,17 @@ pub(crate) fn has_trace(folder: &RunFolder) -> bool {
 }
 
 /// Says whether one of many runs repeats. Hunts and shrinking fail so often that they only warn.
-pub(super) fn announce_repetition(context: &Context, trial: &Trial, is_batch: bool) {
+pub(super) fn announce_repetition(context: &Context, trial: &Trial, purpose: plan::Purpose) {
     let Some(Check { passed, figure, .. }) = trial.health_row(GateKind::RepeatsExactly) else {
         return;
     };
     let seed = trial.plan.seed;
-    match passed {
-        Some(true) if is_batch => context.say(format!("seed {seed} repeats exactly")),
-        Some(false) => context.say(format!("warning: seed {seed} does not repeat: {figure}")),
+    match (purpose, passed) {
+        (plan::Purpose::Single, _) => {}
+        (plan::Purpose::Batch(_), Some(true)) => {
+            context.say(format!("seed {seed} repeats exactly"));
+        }
+        (_, Some(false)) => context.say(format!("warning: seed {seed} does not repeat: {figure}")),
         _ => {}
     }
 }

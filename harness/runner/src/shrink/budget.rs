@@ -8,6 +8,7 @@ use tribunal_history::Nanos;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::interrupts::InterruptCounter;
+use crate::parallel::{Deadline, Limits, MARGIN};
 
 pub(super) struct Budget {
     interrupt_counter: InterruptCounter,
@@ -36,6 +37,19 @@ impl Budget {
 
     pub(super) fn is_interrupted(&self) -> bool {
         self.interrupt_counter.is_interrupted()
+    }
+
+    /// Whether even the runs in progress must end.
+    pub(super) fn has_ended(&self) -> bool {
+        self.is_interrupted() || self.begun.elapsed() >= self.limit + MARGIN
+    }
+
+    /// Surroundings for a run that ends as soon as [`Budget::has_ended`].
+    ///
+    /// # Errors
+    /// If a thread cannot start.
+    pub(super) fn timed(&self, context: &Context) -> Result<Context, Failure> {
+        Ok(Deadline::start(context, Limits::sparing_until_margin(self.begun + self.limit))?.1)
     }
 
     pub(super) fn interrupts(&self) -> &AtomicU32 {

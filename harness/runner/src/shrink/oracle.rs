@@ -14,7 +14,7 @@ use tribunal_history::{
 };
 
 use super::budget::Budget;
-use crate::run::FailureKind;
+use crate::run::Violation;
 
 /// Ticket of a run that has ended, with `None` unless it failed in the same way.
 pub(super) type Answer = (u64, Option<FailedRun>);
@@ -60,7 +60,7 @@ pub(super) struct FailedRun {
     pub(super) accused: Vec<NodeId>,
 }
 
-fn load_start(phases: &[PhaseSpan]) -> Nanos {
+pub(super) fn load_start(phases: &[PhaseSpan]) -> Nanos {
     phases.iter().find(|span| span.phase == Phase::Load).map_or(Nanos::ZERO, |span| span.began)
 }
 
@@ -108,15 +108,15 @@ impl FailedRun {
 /// Goal and counts that both oracles have.
 pub(super) struct Effort {
     pub(super) budget: Budget,
-    /// Kind of failure that the candidates must show.
-    pub(super) target: FailureKind,
+    /// Failure that the candidates must show.
+    pub(super) target: Violation,
     pub(super) runs: u64,
-    /// Other kinds of failure, with the number of runs that showed them.
-    pub(super) others: BTreeMap<FailureKind, u64>,
+    /// Titles of other failures, with the number of runs that showed them.
+    pub(super) others: BTreeMap<String, u64>,
 }
 
 impl Effort {
-    pub(super) fn new(budget: Budget, target: FailureKind) -> Effort {
+    pub(super) fn new(budget: Budget, target: Violation) -> Effort {
         Effort { budget, target, runs: 0, others: BTreeMap::new() }
     }
 }

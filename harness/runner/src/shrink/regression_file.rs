@@ -13,9 +13,8 @@ use crate::failure::Failure;
 use crate::plan::fix_faults;
 use crate::plan::regression_file::{Head, Regression, VERSION, text_of, text_with_exact_run};
 use crate::run::world::WorldFile;
-use crate::run::{FinishedRun, timed_failures};
+use crate::run::{FinishedRun, Violation};
 use crate::shrink::needs;
-use crate::store::find_folder;
 use crate::suggestions::{site_flags, system_flag};
 use crate::text::quoted;
 
@@ -35,14 +34,15 @@ const SECRET_WORDS: [&str; 5] = ["passw", "secret", "token", "credential", "api-
 pub(crate) fn write_regression(
     context: &Context,
     run: &FinishedRun,
+    failure: Option<&Violation>,
     rate: (u64, u64),
     path: &Path,
 ) -> Result<String, Failure> {
     let around = (run.trial.plan.cluster == VIRTUAL).then(|| {
         let failed = FailedRun::new(None, &run.record, &run.trial.phases);
-        measured_plan(context, run).unwrap_or_else(|| Around::of(&plan_of(run), &failed))
+        measured_plan(run).unwrap_or_else(|| Around::of(&plan_of(run), &failed))
     });
-    write_around(context, run, around, rate, path)
+    write_around(context, run, failure, around, rate, path)
 }
 
 fn plan_of(run: &FinishedRun) -> RunPlan {
@@ -50,8 +50,8 @@ fn plan_of(run: &FinishedRun) -> RunPlan {
 }
 
 /// The plan whose rate was measured, if the run is a result of shrinking.
-fn measured_plan(context: &Context, run: &FinishedRun) -> Option<Around> {
-    let text = find_folder(&context.store, &run.trial.run_id).ok()?.read_bytes(REGRESSION_FILE);
+fn measured_plan(run: &FinishedRun) -> Option<Around> {
+    let text = run.folder.read_bytes(REGRESSION_FILE);
     let file =
         Regression::read(REGRESSION_FILE.as_ref(), str::from_utf8(&text.ok()?).ok()?).ok()??;
     Some(Around { plan: file.plan, effective_faults: file.head.effective_faults })
@@ -61,6 +61,7 @@ fn measured_plan(context: &Context, run: &FinishedRun) -> Option<Around> {
 pub(super) fn write_around(
     context: &Context,
     run: &FinishedRun,
+    failure: Option<&Violation>,
     around: Option<Around>,
     (failed, tried): (u64, u64),
     path: &Path,
@@ -88,7 +89,8 @@ pub(super) fn write_around(
     };
     let head = Head {
         tribunal_regression: VERSION,
-        failure: timed_failures(trial).first().map(|it| it.0.to_string()).unwrap_or_default(),
+        failure: failure.map(|it| it.kind().to_string()).unwrap_or_default(),
+        signature: failure.map(|it| it.identity().signature().clone()),
         needs: needs(run),
         failed: format!("{failed} of {tried} runs"),
         runs: repetitions((failed, tried)).max(least) as i64,

@@ -1,6 +1,8 @@
 //! Stores and describes the small run.
 
-use tribunal_history::{GateKind, Plan, RunLine, ShrinkSummary, Status, WorldTiming};
+use tribunal_history::{
+    Finding, GateKind, Plan, RunLine, ShrinkSummary, Status, Verdict, WorldTiming,
+};
 use tribunal_reports::rate_words;
 
 use super::needs::{needs, schedule_lines};
@@ -15,7 +17,6 @@ use crate::failure::Failure;
 use crate::plan::with_absolute_paths;
 use crate::run::{FinishedRun, run_log};
 use crate::settings::Settings;
-use crate::store::find_folder;
 
 /// Largest number of other kinds of failure that the result lists.
 const OTHERS_MAX: usize = 5;
@@ -76,9 +77,10 @@ impl Reduced {
         lines.extend([format!("  needs: {needs}"), format!("  fails: {rate}")]);
         let faults = (self.before.schedule.faults.len(), self.run.trial.plan.schedule.faults.len());
         let stopped = self.stop_remark();
+        self.show_target_first(context);
         self.restate(ShrinkSummary {
             original,
-            target: Some(self.effort.target.to_string()),
+            target: Some(self.effort.target.kind().to_string()),
             faults: Some(format!("{} → {}{stopped}", faults.0, faults.1)),
             needs: Some(needs.clone()),
             rate: Some(rate),
@@ -88,9 +90,9 @@ impl Reduced {
             fresh.add(true);
         }
         let Count { failed, tried } = fresh;
-        let folder = find_folder(&context.store, &run.trial.run_id)?;
+        let folder = &run.folder;
         if run.unsaved.is_none() {
-            run.write_again(&folder).and_then(|()| folder.make_latest(&context.store)).map_err(
+            run.write_again().and_then(|()| folder.make_latest(&context.store)).map_err(
                 |error| Failure::new(Status::Harness, error.to_string(), "free disk space"),
             )?;
             let path = folder.path().join(REGRESSION_FILE);
@@ -99,7 +101,14 @@ impl Reduced {
                 Some(_) => pooled_rate(effort.runs.saturating_sub(tried), (failed, tried)),
                 None => (failed, tried),
             };
-            let command = write_around(context, &run, world.map(|it| it.around), rate, &path)?;
+            let command = write_around(
+                context,
+                &run,
+                Some(&effort.target),
+                world.map(|it| it.around),
+                rate,
+                &path,
+            )?;
             lines.push(format!("  test:  {command}"));
         }
         // Log a command with `--plan`, because the seed alone would give a different run.
@@ -108,6 +117,22 @@ impl Reduced {
         let line = run_log::append_run(context, &repeating, &run);
         let is_expected = effort.target.is_expected;
         Ok(Shrunk { run, line, is_expected, needs, failed, tried, faults, lines })
+    }
+
+    /// Reports explain the first finding, and the small run may have another bug before the target.
+    fn show_target_first(&mut self, context: &Context) {
+        let again = self.run.judged().repetition_of(&self.effort.target, &context.known);
+        let Some(again) = again else { return };
+        let findings = &mut self.run.trial.findings;
+        let is_own = |it: &Finding| it.verdict == Verdict::Invalid && again.is_part_of(it);
+        if let Some(position) = findings.iter().position(is_own) {
+            // The finding of a command or of the crashes quotes only the first of them.
+            if findings[position].at != again.finding.at && again.finding.at.is_some() {
+                findings[position] = again.finding;
+            }
+            let first = findings.iter().position(|it| it.verdict == Verdict::Invalid);
+            findings.swap(position, first.unwrap_or(position));
+        }
     }
 
     fn rate(&self) -> String {
@@ -166,7 +191,7 @@ impl Reduced {
             if abilities(&self.before.cluster).repeats_exactly { "candidates" } else { "runs" };
         let more = self.world.as_ref().map(|it| self.change_in(it)).unwrap_or_default();
         let mut lines = vec![
-            format!("shrunk {target}"),
+            format!("shrunk {}", target.kind()),
             format!("  {}{more}", size::change(&self.before, &self.run.trial.plan)),
             format!("  {runs} {noun} in {}{}", budget.took(), self.stop_remark()),
         ];

@@ -9,7 +9,7 @@ use tribunal_history::{FaultSpec, Nanos, RunPlan, Span};
 
 use super::oracle::Simulations;
 use crate::plan::recorded::record_plan;
-use crate::run::Examined;
+use crate::run::Repeated;
 
 /// Shrinking of a script in progress.
 pub(super) struct ScriptPasses<'a> {
@@ -24,14 +24,14 @@ impl<'a> ScriptPasses<'a> {
     /// Records the `examined` run of the oracle's plan. `None` if the script does not fail.
     pub(super) fn new(
         oracle: &'a mut Simulations,
-        examined: &Examined,
+        examined: &Repeated,
     ) -> Option<ScriptPasses<'a>> {
         // A script has no recovery phase.
-        if oracle.effort.target.is_about_recovery() {
+        if oracle.effort.target.kind().is_about_recovery() {
             return None;
         }
         let original = oracle.prepared.clone();
-        let plan = record_plan(&original.run_plan(), &examined.record, &examined.phases)?;
+        let plan = record_plan(&original.run_plan(), &examined.record, &examined.trial.phases)?;
         // A recorded plan already ends where the run ended.
         oracle.prepared.stop_on_violation = false;
         if oracle.simulate(&plan).is_none() {

@@ -11,7 +11,7 @@ use super::oracle::failure_in;
 use crate::context::Context;
 use crate::plan::recorded::record_plan;
 use crate::plan::{PreparedTest, prepare, run_options};
-use crate::run::{begun_for_tests, failure_kinds, sim};
+use crate::run::{JudgedRun, begun_for_tests, sim};
 use crate::settings::Settings;
 
 /// Events of a run that are visible to clients, nodes and the nemesis.
@@ -169,15 +169,21 @@ fn a_virtual_try_must_show_the_same_anomaly() {
     let prepared = prepare(&settings, &Context::new(store.path())).unwrap();
     let mut trial = begun_for_tests(&folder, &prepared);
     let finding = |anomaly| own_finding("linearizable", Verdict::Invalid, anomaly, String::new());
-    (trial.verdict, trial.findings) = (Verdict::Invalid, vec![finding("lost write")]);
-    let target = failure_kinds(&trial).remove(0);
+    (trial.verdict, trial.findings) = (Verdict::Invalid, vec![finding("stale read")]);
+    let record = Record::default();
+    let target = JudgedRun { trial: &trial, record: &record, folder: None }.forbidden().remove(0);
     for (cluster, anomaly, counts) in [
-        ("virtual", "lost write", true),
-        ("virtual", "stale read", false),
-        ("process", "stale read", true),
+        ("virtual", "stale read", true),
+        ("virtual", "lost write", false),
+        ("process", "lost write", true),
+        ("process", "value from nowhere", false),
     ] {
         (trial.plan.cluster, trial.findings) = (cluster.into(), vec![finding(anomaly)]);
-        let found = failure_in(&trial, &Record::default(), &target);
+        let found = failure_in(
+            JudgedRun { trial: &trial, record: &record, folder: None },
+            &target,
+            &Default::default(),
+        );
         assert_eq!(found.is_some(), counts, "{cluster}: {anomaly}");
     }
 }

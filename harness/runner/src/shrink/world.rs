@@ -13,7 +13,6 @@ use crate::plan::regression_file::ExactRun;
 use crate::run::world::WorldFile;
 use crate::run::{FinishedRun, attempt};
 use crate::settings::Settings;
-use crate::store::discard;
 use crate::store::stored::StoredRun;
 
 /// Run to shrink.
@@ -35,21 +34,21 @@ pub(super) fn shrink(
     let smallest = shrink_in_worlds(&mut oracle, &plan, &failed);
     let (mut run, mut fatal, mut effort) = oracle.finish(smallest.candidate.as_ref());
     let file = match &run {
-        Some(run) => WorldFile::of_run(context, &run.trial.run_id),
+        Some(run) => WorldFile::in_folder(&run.folder),
         None => WorldFile::in_folder(&stored.folder),
     };
     let mut has_passed = false;
-    if let Some(file) = file.filter(|_| !effort.budget.is_interrupted()) {
+    if let Some(file) = file.filter(|_| !effort.budget.has_ended()) {
         let mut exact = file.exact_run(&[]);
         exact.plan.settings.system_digest = plan.settings.system_digest;
         match fail_again(context, settings, exact, &mut effort) {
             Ok(Some(again)) => {
                 if let Some(tried) = run.replace(again) {
-                    discard(context, &tried.trial.run_id);
+                    tried.discard(context);
                 }
             }
             Ok(None) => has_passed = true,
-            Err(_) if effort.budget.is_interrupted() => {}
+            Err(_) if effort.budget.has_ended() => {}
             Err(failure) => fatal = Some(failure),
         }
     }
@@ -75,16 +74,16 @@ fn fail_again(
     ExactRun { plan, facts }: ExactRun,
     effort: &mut Effort,
 ) -> Result<Option<FinishedRun>, Failure> {
-    let mut prepared = prepare_from(settings, Some(plan), context)?;
+    let mut prepared = prepare_from(settings, Some(plan), &effort.budget.timed(context)?)?;
     facts.pacing.apply(&mut prepared);
     prepared.stop_on_violation = facts.stop_on_violation;
-    let done = attempt(prepared, None)?;
+    let done = attempt(prepared, &Settings::default())?;
     effort.runs += 1;
-    let is_whole = !effort.budget.is_interrupted();
-    if is_whole && failure_in(&done.trial, &done.record, &effort.target).is_some() {
+    let is_whole = !effort.budget.has_ended();
+    if is_whole && failure_in(done.judged(), &effort.target, &context.known).is_some() {
         return Ok(Some(done));
     }
-    discard(context, &done.trial.run_id);
+    done.discard(context);
     match done.status() {
         Status::Valid | Status::Invalid | Status::Unknown if is_whole => Ok(None),
         status => {

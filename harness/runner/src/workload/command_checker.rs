@@ -32,18 +32,10 @@ impl Checker for CommandChecker {
     }
 
     fn check(&self, record: &Record, _budget: &Budget) -> Vec<Finding> {
-        let (history, mut tallies) = (&record.history, BTreeMap::<&str, Tally>::new());
-        for call in history.calls() {
-            let tally = tallies.entry(history.function_name(call.function)).or_default();
-            tally.runs += 1;
-            match call.result().map(|it| ReportedViolation::of(&history.value(it))) {
-                Some(Some(violation)) => tally.violations.push((call, violation)),
-                Some(None) => tally.passed += 1,
-                None => {}
-            }
-        }
-        let mut findings: Vec<_> =
-            tallies.iter().filter_map(|(name, tally)| tally.violation(name, history)).collect();
+        let history = &record.history;
+        let tallies = tallies(history);
+        let first = |(name, tally): (&&str, &Tally)| tally.findings(name, history).next();
+        let mut findings: Vec<_> = tallies.iter().filter_map(first).map(|it| it.0).collect();
         findings.sort_by_key(|finding| finding.at);
         let counts = tallies.iter().map(|(name, Tally { runs, passed, .. })| match passed {
             0 => format!("; {name} never passed"),
@@ -62,24 +54,54 @@ impl Checker for CommandChecker {
     }
 }
 
+/// Each failed run of the command with this checker's name, as a finding and with its last lines.
+pub(crate) fn failed_runs(history: &History, checker: &str) -> Vec<(Finding, Vec<String>)> {
+    let tallies = tallies(history);
+    let own = tallies.iter().filter(|(name, _)| checker_of(name) == checker);
+    own.flat_map(|(name, tally)| tally.findings(name, history)).collect()
+}
+
+fn checker_of(command: &str) -> String {
+    format!("command {command}")
+}
+
+fn tallies(history: &History) -> BTreeMap<&str, Tally> {
+    let mut tallies = BTreeMap::<&str, Tally>::new();
+    let mut calls = history.calls();
+    calls.sort_by_key(|call| call.completed_at);
+    for call in calls {
+        let tally = tallies.entry(history.function_name(call.function)).or_default();
+        tally.runs += 1;
+        match call.result().map(|it| ReportedViolation::of(&history.value(it))) {
+            Some(Some(violation)) => tally.violations.push((call, violation)),
+            Some(None) => tally.passed += 1,
+            None => {}
+        }
+    }
+    tallies
+}
+
 impl Tally {
-    fn violation(&self, name: &str, history: &History) -> Option<Finding> {
-        let (call, reported) = self.violations.iter().min_by_key(|it| it.0.completed_at)?;
-        let node = call.node.map(|node| format!(" on {node}")).unwrap_or_default();
-        let summary = format!("command '{name}'{node} ended with exit status {}", reported.status);
-        let mut details: Vec<_> =
-            reported.lines.iter().map(|line| clean(line, TEXT_CHARS_MAX)).collect();
-        let (count, seed) = (self.violations.len(), history.value(call.argument));
-        details.push(match self.passed {
-            0 => "[it never passed; try it with --nemesis none]".to_owned(),
-            _ => {
-                format!("[TRIBUNAL_SEED was {seed}; violations in {count} of {} runs]", self.runs)
-            }
-        });
-        Some(Finding {
-            at: call.completed_at,
-            details,
-            ..own_finding(&format!("command {name}"), Verdict::Invalid, FAILED_COMMAND, summary)
+    /// The violations in the order of their ends, each with the lines of its command.
+    fn findings(
+        &self,
+        name: &str,
+        history: &History,
+    ) -> impl Iterator<Item = (Finding, Vec<String>)> {
+        self.violations.iter().map(move |(call, reported)| {
+            let node = call.node.map(|node| format!(" on {node}")).unwrap_or_default();
+            let status = reported.status;
+            let summary = format!("command '{name}'{node} ended with exit status {status}");
+            let mut details: Vec<_> =
+                reported.lines.iter().map(|line| clean(line, TEXT_CHARS_MAX)).collect();
+            let seed = history.value(call.argument);
+            let share = format!("{} of {} runs", self.violations.len(), self.runs);
+            details.push(match self.passed {
+                0 => "[it never passed; try it with --nemesis none]".to_owned(),
+                _ => format!("[TRIBUNAL_SEED was {seed}; violations in {share}]"),
+            });
+            let finding = own_finding(&checker_of(name), Verdict::Invalid, FAILED_COMMAND, summary);
+            (Finding { at: call.completed_at, details, ..finding }, reported.lines.clone())
         })
     }
 }

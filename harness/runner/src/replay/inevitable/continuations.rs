@@ -1,8 +1,6 @@
 //! Runs that repeat a stored one up to a branch, and their results.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
 
 use tribunal_engine::RunFolder;
 use tribunal_history::{Branch, Exchanges, Finding, Nanos, Record, RunResult, Status, Trial, View};
@@ -10,11 +8,10 @@ use tribunal_world::Looking;
 
 use crate::failure::Failure;
 use crate::observer::interrupts::InterruptCounter;
-use crate::parallel::{STACK_BYTES, no_thread};
+use crate::parallel::Work;
 use crate::plan::PreparedTest;
-use crate::run::known::CrashMessage;
 use crate::run::world::{NOT_REPEATED_HELP, WorldFile};
-use crate::run::{FailureKind, Strictness};
+use crate::run::{JudgedRun, Violation};
 use crate::store::repetitions;
 use crate::store::stored::StoredRun;
 use crate::text::without_controls;
@@ -33,7 +30,7 @@ pub(super) struct Original<'a> {
     pub(super) stored: &'a StoredRun,
     pub(super) record: &'a Record,
     pub(super) violation: &'a Finding,
-    pub(super) crash: Option<CrashMessage>,
+    pub(super) target: Violation,
     pub(super) file: WorldFile,
     pub(super) prepared: PreparedTest,
     pub(super) counter: InterruptCounter,
@@ -57,30 +54,23 @@ impl Original<'_> {
         }
     }
 
-    /// Continues the run from each branch, `jobs` at a time. The results are in any order.
+    /// Continues the run from each branch, `jobs` at a time.
     pub(super) fn continue_all(
         &self,
         branches: &[Branch],
-        jobs: usize,
+        jobs: u64,
     ) -> Result<Vec<(Nanos, Outcome)>, Failure> {
-        let next = AtomicUsize::new(0);
-        let work = || {
-            let own = std::iter::from_fn(|| branches.get(next.fetch_add(1, Ordering::Relaxed)));
-            let results = own.map(|branch| Ok((branch.at, self.continue_from(*branch)?)));
-            let results: Result<Vec<_>, Failure> = results.collect();
-            results.inspect_err(|_| next.store(branches.len(), Ordering::Relaxed))
+        let perform = &|number: u64| {
+            let branch = branches[number as usize];
+            Ok((branch.at, self.continue_from(branch)?))
         };
-        thread::scope(|scope| {
-            let start =
-                |_| thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, work);
-            let workers: Vec<_> = (0..jobs.min(branches.len())).map(start).collect();
-            let mut all = Vec::new();
-            for worker in workers {
-                let ended = worker.map_err(|error| no_thread(&error))?.join();
-                all.extend(ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))?);
-            }
-            Ok(all)
-        })
+        let numbers = 0..branches.len() as u64;
+        let work = Work { numbers, jobs, stop: &self.counter, perform, is_last: &Result::is_err };
+        let outcomes = work.collect()?.into_iter().collect();
+        if self.counter.is_interrupted() {
+            return Err(Failure::new(Status::Interrupted, "the search was interrupted", ""));
+        }
+        outcomes
     }
 
     fn continue_from(&self, branch: Branch) -> Result<Outcome, Failure> {
@@ -97,25 +87,14 @@ impl Original<'_> {
             let reason = format!("the history differs before a branch at {}", branch.at);
             return Err(self.not_repeated(&reason));
         }
-        let outcome = second.judge(prepared, &self.counter, |trial, record, folder| {
+        Ok(second.judge(prepared, &self.counter, |trial, record, folder| {
             self.outcome(&trial, record, folder)
-        });
-        if self.counter.is_interrupted() {
-            return Err(Failure::new(Status::Interrupted, "the search was interrupted", ""));
-        }
-        Ok(outcome)
+        }))
     }
 
     fn outcome(&self, trial: &Trial, record: &Record, folder: &RunFolder) -> Outcome {
-        let target = FailureKind::of(self.violation);
-        let is_same = |it: &Finding| FailureKind::of(it).is_same(&target, Strictness::Anomaly);
-        // After a later fault the claim may allow the anomaly, which is then not this bug.
-        let has_same = match self.stored.trial.forbidden_violations().any(is_same) {
-            true => trial.forbidden_violations().any(is_same),
-            false => trial.violations().any(is_same),
-        };
-        let has_same =
-            has_same && self.crash.iter().all(|it| it.is_in(trial, record, Some(folder)));
+        let run = JudgedRun { trial, record, folder: Some(folder) };
+        let has_same = run.repetition_of(&self.target, &self.prepared.context.known).is_some();
         match RunResult::of(trial).status(View::IN_BATCH) {
             _ if has_same => Outcome::Same,
             Status::Valid => Outcome::Passed,

@@ -11,7 +11,8 @@ use tribunal_history::{FaultProfile, GateKind, Record, Removed, Status, Trial};
 use super::comparison::{Comparer, SEARCHES_MAX};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
-use crate::known::{KnownEntry, KnownFindings, message};
+use crate::identity::Identity;
+use crate::known::{KnownEntry, KnownFindings};
 use crate::store::batch_folder::replace;
 use crate::store::bundle::change_since_run;
 use crate::store::find_run;
@@ -27,6 +28,8 @@ pub struct Addition {
     pub added: Vec<KnownEntry>,
     /// Properties whose known violations may hide others, so that such runs do not pass.
     pub unsearched: Vec<String>,
+    /// Violations that their entries cannot tell from other bugs, with the same effect.
+    pub vague: Vec<String>,
 }
 
 /// Appends an entry for each violation of a run that `context.known` lacks to the file at `path`.
@@ -58,18 +61,27 @@ pub fn add_known(
         checks: obligations.as_ref().map(|it| (it, &circumstances)),
         budget: &Budget { stop: &|| began.elapsed() > SEARCH_LIMIT, ..Budget::DEFAULT },
     };
-    let (mut known, mut unsearched) = (KnownFindings::clone(&context.known), Vec::new());
+    let mut known = KnownFindings::clone(&context.known);
+    let mut unsearched = Vec::new();
+    let mut vague = Vec::new();
     // Each entry lets the search go on to the violations that it would hide.
     for _ in 0..SEARCHES_MAX {
-        let (comparison, before) = (comparer.compare(&trial, &known), known.entries.len());
+        let comparison = comparer.compare(&trial, &known);
+        let before = known.entries.len();
         for violation in comparison.violations {
-            if known.covering(&violation.signature).next().is_none() {
-                let entry = entry(&trial, violation.signature, note, may_hide_others);
+            let seen = &violation.signature;
+            let entry = entry(&trial, seen, note, may_hide_others);
+            let is_sharper = known.is_too_vague_for(seen)
+                && (may_hide_others || !entry.identity().is_too_vague_for(seen));
+            if known.covering(seen).next().is_none() || is_sharper {
                 entry.check()?;
                 known.entries.push(entry);
             }
         }
         unsearched = Vec::from_iter(comparison.unsearched);
+        vague =
+            comparison.vague.iter().map(|it| Identity::of(it).signature().to_string()).collect();
+        vague.dedup();
         if known.entries.len() == before {
             break;
         }
@@ -78,7 +90,7 @@ pub fn add_known(
     if !added.is_empty() {
         write(path, &known.text_with(path, &added)?)?;
     }
-    Ok(Addition { added, unsearched })
+    Ok(Addition { added, unsearched, vague })
 }
 
 /// Checks of a stored run; `None` if they need the user's programs, or the record is an excerpt.
@@ -90,8 +102,9 @@ fn obligations(trial: &Trial, record: &Record) -> Option<Obligations> {
     Some(Judges::default().obligations(&trial.plan, trial.claim.clone(), &workload, faults))
 }
 
-fn entry(trial: &Trial, seen: Signature, note: &str, may_hide_others: bool) -> KnownEntry {
-    let Signature { system, property, anomaly, course, damage, after, message } = seen;
+fn entry(trial: &Trial, seen: &Signature, note: &str, may_hide_others: bool) -> KnownEntry {
+    let Signature { system, property, anomaly, course, damage, after, message, place, .. } =
+        Identity::of(seen).signature().clone();
     let needs_none =
         trial.removals.iter().any(|it| it.removed == Removed::AllFaults && it.violation_stays);
     // Only an experiment shows that a fault is needed. Otherwise any of them may be the cause.
@@ -100,10 +113,9 @@ fn entry(trial: &Trial, seen: Signature, note: &str, may_hide_others: bool) -> K
         Some(_) => (after, Vec::new()),
         None => (Vec::new(), after),
     };
-    let (note, message) = (note.trim().to_owned(), message.as_deref().map(message::pattern));
     let first_seen = trial.started.get(..10).map(str::to_owned);
     KnownEntry {
-        note,
+        note: note.trim().to_owned(),
         system,
         property,
         anomaly,
@@ -112,6 +124,7 @@ fn entry(trial: &Trial, seen: Signature, note: &str, may_hide_others: bool) -> K
         needs,
         after,
         message,
+        place,
         may_hide_others,
         first_seen,
     }

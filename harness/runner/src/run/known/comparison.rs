@@ -14,13 +14,15 @@ use tribunal_history::{Finding, GateKind, Nanos, Record, Trial, Verdict};
 use tribunal_reports::first_violation;
 
 use super::survivors::judge_by_survivors;
-use super::violation::{Violation, faults_until, shown};
-use crate::known::{KnownEntry, KnownFindings, message};
+use crate::identity::Identity;
+use crate::known::{KnownEntry, KnownFindings};
+use crate::run::violations::{JudgedRun, Violation, faults_until};
 
 /// Largest number of searches of one checker. Each sets a further anomaly aside.
 pub(super) const SEARCHES_MAX: usize = 32;
 /// Largest number of sightings of a run. The new ones come first.
 const SIGHTINGS_MAX: usize = 12;
+const TITLE_CHARS_MAX: usize = 400;
 
 /// Everything about a run that a comparison needs besides its trial.
 pub(crate) struct Comparer<'a> {
@@ -39,11 +41,17 @@ pub(super) struct Comparison {
     shown: usize,
     /// Properties whose known violations may hide others, without the user's consent.
     pub(super) unsearched: BTreeSet<String>,
+    /// Violations that only too vague entries cover, without the user's consent.
+    pub(super) vague: Vec<Signature>,
 }
 
 impl Comparer<'_> {
+    const fn run<'a>(&'a self, trial: &'a Trial) -> JudgedRun<'a> {
+        JudgedRun { trial, record: self.record, folder: self.folder }
+    }
+
     pub(super) fn compare(&self, trial: &Trial, known: &KnownFindings) -> Comparison {
-        let mut violations = shown(trial, self.record, self.folder);
+        let mut violations = self.run(trial).forbidden();
         let shown = violations.len();
         // The run itself observes a missing recovery, and so no checker stops at it.
         let hiding = violations.iter().map(|it| &it.signature).filter(|it| it.anomaly != PROGRESS);
@@ -61,7 +69,9 @@ impl Comparer<'_> {
             !is_complete
                 && !own.all(|it| known.covering(&it.signature).any(|it| it.may_hide_others))
         });
-        Comparison { violations, shown, unsearched }
+        let seen = violations.iter().map(|it| &it.signature);
+        let vague = seen.filter(|it| known.is_too_vague_for(it)).cloned().collect();
+        Comparison { violations, shown, unsearched, vague }
     }
 
     /// Adds the violations behind the known ones of a property. Returns false if some may be left.
@@ -99,10 +109,10 @@ impl Comparer<'_> {
             searched = set_aside;
             let proven = behind.proven.into_iter().map(|it| (it.clone(), it));
             for (found, finding) in proven.chain(behind.doubted) {
-                let mut signature = Violation::new(trial, self.record, found).signature;
+                let mut signature = self.run(trial).violation(found).signature;
                 signature.course = lasting.or(signature.course);
                 if violations.iter().all(|it| it.signature != signature) {
-                    violations.push(Violation { finding, signature });
+                    violations.push(Violation { finding, signature, is_expected: false });
                 }
             }
         }
@@ -146,19 +156,16 @@ impl Comparer<'_> {
         if known.path.is_none() || trial.forbidden_violations().next().is_none() {
             return;
         }
-        let Comparison { violations, shown, unsearched } = self.compare(trial, known);
+        let Comparison { violations, shown, unsearched, vague } = self.compare(trial, known);
         let is_new = |it: &&Violation| known.covering(&it.signature).next().is_none();
         trial.findings.extend(violations[shown..].iter().map(|it| it.finding.clone()));
         for finding in trial.findings.iter_mut().filter(|it| it.verdict == Verdict::Invalid) {
-            let is_part = |it: &&Violation| match finding.checker.as_str() {
-                NO_CRASH => it.finding.checker == NO_CRASH,
-                _ => it.finding == *finding,
-            };
+            let is_part = |it: &&Violation| it.is_part_of(finding);
             let parts: Vec<&Violation> = violations.iter().filter(is_part).collect();
             match parts.iter().position(is_new) {
                 None => mark_known(finding),
                 Some(0) => {}
-                // The finding quotes the first crash, but the run fails for this one.
+                // The finding quotes the first crash or test, but the run fails for this one.
                 Some(later) => finding.clone_from(&parts[later].finding),
             }
         }
@@ -170,6 +177,14 @@ impl Comparer<'_> {
         }
         if violations.iter().any(|it| it.signature.anomaly == UNASKED_EXIT) {
             judge_by_survivors(trial, self.record);
+        }
+        for seen in vague.iter().take(1) {
+            let figure = format!("the entry is too vague to tell {} from other bugs", title(seen));
+            let remedy = match seen.place.is_some() || !seen.needs_place {
+                true => "renew it: remove the entry, and use `tribunal known add` on this run",
+                false => "let the node log a stack trace, or set may-hide-others = true in it",
+            };
+            trial.gates.push(super::search_gate().check(false, figure, remedy));
         }
         for property in unsearched {
             let figure = format!("incomplete for {property}, so they may hide others");
@@ -206,15 +221,17 @@ fn put_new_first(trial: &mut Trial, violations: &[Violation], known: &KnownFindi
     }
 }
 
+fn title(seen: &Signature) -> String {
+    tribunal_reports::clean(&Identity::of(seen).signature().to_string(), TITLE_CHARS_MAX)
+}
+
 fn sightings(violations: &[Violation], known: &KnownFindings) -> Vec<Sighting> {
     let mut all = Vec::new();
     for Violation { signature, .. } in violations {
         let before = all.len();
         all.extend(known.covering(signature).map(KnownEntry::sighting));
         if all.len() == before {
-            let message = signature.message.as_deref().map(message::pattern);
-            let title = Signature { message, ..signature.clone() }.to_string();
-            all.push(Sighting { title: tribunal_reports::clean(&title, 400), note: None });
+            all.push(Sighting { title: title(signature), note: None });
         }
     }
     all.sort_by_cached_key(|it| (it.note.is_some(), it.title.clone()));

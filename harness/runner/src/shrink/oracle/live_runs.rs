@@ -1,24 +1,17 @@
 //! Oracle that runs candidates on a live cluster, or in virtual worlds.
 
-use tribunal_engine::RunFolder;
-use tribunal_history::extent::{Course, extent};
-use tribunal_history::known::{Sighting, is_known};
-use tribunal_history::{Nanos, Record, RunPlan, Status, Trial, Verdict, View};
+use tribunal_history::known::Sighting;
+use tribunal_history::{RunPlan, Status, Trial, Verdict, View};
 
 use super::{Answer, Effort, FailedRun, Oracle, Stopped};
-use crate::clusters::VIRTUAL;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::known::KnownFindings;
 use crate::observer::BatchPosition;
 use crate::parallel::{Ended, Pool};
-use crate::plan::{PreparedTest, prepare_from};
-use crate::run::known::CrashMessage;
-use crate::run::{
-    FailureKind, FinishedRun, Strictness, expected_failure_kinds, failure_kinds, reproduce,
-    timed_failures,
-};
+use crate::plan::{PreparedTest, Purpose, prepare_from};
+use crate::run::{FailureKind, FinishedRun, JudgedRun, Violation, failure_kinds};
 use crate::settings::Settings;
-use crate::store::discard;
 
 /// Number of harness errors in a row that ends shrinking.
 const ERRORS_MAX: u32 = 3;
@@ -40,51 +33,29 @@ pub(in crate::shrink) struct LiveRuns<'a> {
     examples: Vec<(RunPlan, FinishedRun)>,
     is_virtual: bool,
     failed: u64,
-    must_last: bool,
-    /// Crash that virtual tries must have, if the failure is one.
-    pub(in crate::shrink) crash: Option<CrashMessage>,
-    /// The store's `latest` before the first run.
-    latest: Option<RunFolder>,
 }
 
 /// Times and targets of a live run, if it fails in this way.
 pub(in crate::shrink) fn failure_in(
-    trial: &Trial,
-    record: &Record,
-    target: &FailureKind,
+    run: JudgedRun<'_>,
+    target: &Violation,
+    known: &KnownFindings,
 ) -> Option<FailedRun> {
-    // A world keeps the best of several tries, and would slip to a commoner bug.
-    let strictness = if trial.plan.cluster == VIRTUAL {
-        Strictness::Anomaly
-    } else {
-        Strictness::AnomalyUnlessLinearizable
-    };
-    let is_same = |kind: &FailureKind| {
-        kind.is_expected == target.is_expected && kind.is_same(target, strictness)
-    };
-    let kinds = failure_kinds(trial).into_iter().chain(expected_failure_kinds(trial));
-    let same = trial.violations().zip(kinds).filter(|(it, kind)| is_same(kind) && !is_known(it));
-    let (first, _) = same.min_by_key(|(finding, _)| finding.at.unwrap_or(Nanos::MAX))?;
+    let again = run.repetition_of(target, known)?;
     // A violation under faults outside the claim proves nothing.
-    let counts = target.is_expected || trial.verdict == Verdict::Invalid;
-    counts.then(|| FailedRun::of(first, record, &trial.phases))
-}
-
-/// Whether a violation of this checker is still there at the end of the run.
-fn lasts(trial: &Trial, record: &Record, target: &FailureKind) -> bool {
-    let mut own = trial.violations().filter(|it| it.checker == target.checker);
-    own.any(|it| extent(trial, record, it).course == Course::Lasting)
+    let counts = target.is_expected || run.trial.verdict == Verdict::Invalid;
+    counts.then(|| FailedRun::of(&again.finding, run.record, &run.trial.phases))
 }
 
 impl<'a> LiveRuns<'a> {
-    /// Lets only lasting violations count, if the original has one and was compared with known
-    /// findings. Its course may be all that sets it apart from them.
-    pub(in crate::shrink) fn keep_course_of(&mut self, original: &Trial, record: &Record) {
-        self.must_last = Sighting::of_trial(original).next().is_some()
-            && lasts(original, record, &self.effort.target);
-        self.settings.stop_on_violation &= !self.must_last;
+    /// Lets the loads go on if another violation of the original would end them before the target.
+    pub(in crate::shrink) fn go_past_others_of(&mut self, original: &Trial) {
+        let target = &self.effort.target;
+        // Its course may be all that sets the target apart from a known finding.
+        let is_compared = Sighting::of_trial(original).next().is_some();
+        self.settings.stop_on_violation &= !(is_compared && target.signature.lasts());
         // Another failed assertion would end the load before the target shows.
-        let is_other = |it: &FailureKind| it.is_assertion() && *it != self.effort.target;
+        let is_other = |it: &FailureKind| it.is_assertion() && *it != target.kind();
         self.settings.stop_on_violation &=
             self.is_virtual || !failure_kinds(original).iter().any(is_other);
     }
@@ -97,14 +68,13 @@ impl<'a> LiveRuns<'a> {
         original: &PreparedTest,
         effort: Effort,
     ) -> Result<LiveRuns<'a>, Failure> {
-        let pool = Pool::new(settings.batch.jobs, original)?;
         // The whole folder of a passed run is removed, so its data needs no note.
         let keep_data = Some("all".to_owned());
         let is_virtual = original.cluster.is_virtual();
         // A virtual try must begin as the original did.
         let stop_on_violation = !is_virtual || original.stop_on_violation;
         let settings = Settings { stop_on_violation, keep_data, ..settings };
-        let latest = RunFolder::find(&context.store, "latest").ok();
+        let pool = Pool::new(settings.batch.jobs, original, &settings)?;
         Ok(LiveRuns {
             context,
             settings,
@@ -116,9 +86,6 @@ impl<'a> LiveRuns<'a> {
             examples: Vec::new(),
             is_virtual,
             failed: 0,
-            must_last: false,
-            crash: None,
-            latest,
         })
     }
 
@@ -129,13 +96,8 @@ impl<'a> LiveRuns<'a> {
         best: Option<&RunPlan>,
     ) -> (Option<FinishedRun>, Option<Failure>, Effort) {
         let run = best.and_then(|best| self.take_example(best));
-        // A run that has not ended could still make itself `latest`.
-        drop(self.pool);
         for (_, other) in self.examples.drain(..) {
-            discard(self.context, &other.trial.run_id);
-        }
-        if let Some(Err(error)) = self.latest.take().map(|it| it.make_latest(&self.context.store)) {
-            self.context.say(format!("warning: {error}"));
+            other.discard(self.context);
         }
         (run, self.fatal, self.effort)
     }
@@ -153,24 +115,21 @@ impl<'a> LiveRuns<'a> {
         done: FinishedRun,
     ) -> Result<Option<FailedRun>, Failure> {
         self.effort.runs += 1;
-        if let Some(failed) = failure_in(&done.trial, &done.record, &self.effort.target)
-            && (!self.must_last || lasts(&done.trial, &done.record, &self.effort.target))
-            && self.crash.as_ref().is_none_or(|crash| {
-                let folder = RunFolder::find(&self.context.store, &done.trial.run_id).ok();
-                crash.is_in(&done.trial, &done.record, folder.as_ref())
-            })
-        {
+        let known = &self.context.known;
+        if let Some(failed) = failure_in(done.judged(), &self.effort.target, known) {
             self.announce(candidate, "fails");
             self.failed += 1;
             self.keep_examples(&|other| other != candidate);
             self.examples.push((candidate.clone(), done));
             return Ok(Some(failed));
         }
-        discard(self.context, &done.trial.run_id);
-        match (done.result().status(View::APART), timed_failures(&done.trial).into_iter().next()) {
-            (Status::Invalid, Some((other, _))) => {
-                self.announce(candidate, &format!("fails in another way: {other}"));
-                *self.effort.others.entry(other).or_default() += 1;
+        let other = done.judged().failures(known).into_iter().next();
+        done.discard(self.context);
+        match (done.result().status(View::APART), other) {
+            (Status::Invalid, Some(other)) => {
+                let title = other.title_beside(&self.effort.target);
+                self.announce(candidate, &format!("fails in another way: {title}"));
+                *self.effort.others.entry(title).or_default() += 1;
                 // Otherwise that failure could end every load before the wanted one.
                 self.settings.stop_on_violation &= self.is_virtual;
             }
@@ -204,11 +163,9 @@ impl Oracle for LiveRuns<'_> {
         // Claim, proxies and disks depend on the faults, so each candidate is prepared by itself.
         match prepare_from(&self.settings, Some(candidate.clone()), self.context) {
             Ok(mut prepared) => {
-                prepared.is_try = true;
                 let position = BatchPosition { number: ticket, of: ticket, failed: self.failed };
-                let settings = self.settings.clone();
-                let perform = move |prepared| reproduce(prepared, Some(position), &settings);
-                self.pool.start((ticket, candidate.clone()), prepared, perform);
+                prepared.purpose = Purpose::Try(position);
+                self.pool.start((ticket, candidate.clone()), prepared);
             }
             Err(refusal) if refusal.status == Status::Usage => self.refused.push(ticket),
             Err(failure) => self.fatal = Some(failure),
@@ -216,7 +173,7 @@ impl Oracle for LiveRuns<'_> {
     }
 
     fn wait(&mut self) -> Result<Option<Answer>, Stopped> {
-        if self.fatal.is_some() || self.effort.budget.is_interrupted() {
+        if self.fatal.is_some() || self.effort.budget.has_ended() {
             return Err(Stopped);
         }
         if let Some(ticket) = self.refused.pop() {
@@ -255,7 +212,7 @@ impl Oracle for LiveRuns<'_> {
 
     fn keep_examples(&mut self, is_kept: &dyn Fn(&RunPlan) -> bool) {
         for (_, example) in self.examples.extract_if(.., |(candidate, _)| !is_kept(candidate)) {
-            discard(self.context, &example.trial.run_id);
+            example.discard(self.context);
         }
     }
 

@@ -2,11 +2,11 @@
 
 use tribunal_history::{Nanos, RunPlan};
 
-use super::{Count, Effort, FailedRun};
+use super::{Count, Effort, FailedRun, load_start};
 use crate::observer::Activity;
 use crate::plan::PreparedTest;
 use crate::plan::seed_of_run;
-use crate::run::{Examined, examine};
+use crate::run::{Repeated, repeat_simulation};
 use crate::shrink::numbering::renumbered;
 
 /// Largest number of other seeds for the rate of the result, and of their events together.
@@ -45,21 +45,23 @@ impl Simulations {
 
     /// Simulates a candidate, regardless of the time limit. Returns its record if it fails in the
     /// same way. `None` after an interrupt, which may have cut the simulation short.
-    pub(in crate::shrink) fn simulate(&mut self, plan: &RunPlan) -> Option<Examined> {
+    pub(in crate::shrink) fn simulate(&mut self, plan: &RunPlan) -> Option<Repeated> {
         self.effort.runs += 1;
         self.prepared.set_run_plan(plan);
-        let examined = examine(&self.prepared, self.effort.budget.interrupts());
-        self.simulated_events += examined.events;
+        let examined = repeat_simulation(&self.prepared, self.effort.budget.interrupts());
+        self.simulated_events += examined.details.events;
         if self.effort.budget.is_interrupted() {
             return None;
         }
-        if let Some(at) = examined.fails_as(&self.effort.target) {
-            self.failed_at = at;
-            self.events = examined.events;
+        let known = &self.prepared.context.known;
+        if let Some(again) = examined.judged().repetition_of(&self.effort.target, known) {
+            let load = load_start(&examined.trial.phases);
+            self.failed_at = again.finding.at.map(|at| at.since(load));
+            self.events = examined.details.events;
             return Some(examined);
         }
-        if let Some(other) = examined.failing.first() {
-            *self.effort.others.entry(other.clone()).or_default() += 1;
+        if let Some(other) = examined.judged().failures(known).first() {
+            *self.effort.others.entry(other.title_beside(&self.effort.target)).or_default() += 1;
         }
         None
     }
@@ -78,11 +80,11 @@ impl Simulations {
         let seeds = (RATE_EVENTS_MAX / self.events.max(1)).min(RATE_SEEDS_MAX);
         for number in (1..=seeds).take_while(|_| budget.spent() < RATE_SPENT_MAX) {
             other.plan.seed = seed_of_run(self.prepared.plan.seed, number);
-            let examined = examine(&other, budget.interrupts());
+            let examined = repeat_simulation(&other, budget.interrupts());
             if budget.is_interrupted() {
                 break;
             }
-            count.add(examined.fails_as(target).is_some());
+            count.add(examined.judged().repetition_of(target, &other.context.known).is_some());
         }
         count
     }
@@ -97,9 +99,9 @@ impl Simulations {
             if self.is_over() {
                 break;
             }
-            if let Some(Examined { record, phases, .. }) = self.simulate(&candidate) {
+            if let Some(Repeated { record, trial, .. }) = self.simulate(&candidate) {
                 self.show_progress(record.history.len() / 2, &candidate);
-                return Some((candidate, FailedRun::new(self.failed_at, &record, &phases)));
+                return Some((candidate, FailedRun::new(self.failed_at, &record, &trial.phases)));
             }
             candidate.settings.seed = candidate.settings.seed.child("shrink");
         }

@@ -110,7 +110,7 @@ impl ScriptPasses<'_> {
             let examined = self.oracle.simulate(&part);
             self.show_progress();
             if let Some(it) = examined
-                && let Some(written) = record_plan(&part, &it.record, &it.phases)
+                && let Some(written) = record_plan(&part, &it.record, &it.trial.phases)
                 && written.faults.len() <= self.plan.faults.len()
                 && self.try_plan(written)
             {

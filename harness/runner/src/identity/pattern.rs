@@ -1,4 +1,4 @@
-//! Patterns for the message of a crash: `#` stands for numbers, and `*` for any text.
+//! Patterns for messages: `#` stands for numbers, and `*` for any text.
 
 /// Largest length of a drawn pattern, in characters.
 const PATTERN_CHARS_MAX: usize = 240;

@@ -1,0 +1,52 @@
+//! Facts about the exit of a node, which its stored event and its finding have only as text.
+
+use tribunal_history::Finding;
+
+/// Text between the status of an exit and the last lines of the process.
+const BEFORE_LINES: &str = "; its last lines:\n";
+/// Ends of the statuses of a process that the kernel ended for a mistake. A container has 128 plus
+/// the number of the signal.
+const FAULT_STATUSES: [&str; 8] = [
+    "SIGSEGV",
+    "SIGBUS",
+    "SIGFPE",
+    "SIGILL",
+    "exit status 139",
+    "exit status 135",
+    "exit status 136",
+    "exit status 132",
+];
+
+/// Parts of the `detail` of a node's exit.
+pub(crate) struct ExitText<'a> {
+    pub(crate) status: &'a str,
+    pub(crate) last_lines: &'a str,
+}
+
+impl<'a> ExitText<'a> {
+    pub(crate) fn of(detail: &'a str) -> ExitText<'a> {
+        let (status, last_lines) = detail.split_once(BEFORE_LINES).unwrap_or((detail, ""));
+        ExitText { status, last_lines }
+    }
+
+    /// Whether the process had no chance to say why it ends.
+    pub(crate) fn is_sudden(&self) -> bool {
+        FAULT_STATUSES.iter().any(|it| self.status.ends_with(it))
+    }
+}
+
+/// The status and the line that the finding of one exit quotes.
+pub(crate) fn status_and_line(exit: &Finding) -> &str {
+    exit.summary.split_once(": ").map_or(&exit.summary, |it| it.1)
+}
+
+/// Whether a result of [`status_and_line`], or a status, says more than how the process ended.
+pub(crate) fn has_reason(text: &str) -> bool {
+    text.contains(": ")
+}
+
+/// Whether the line in a result of [`status_and_line`] is a part of this message.
+pub(crate) fn quotes(status_and_line: &str, message: &str) -> bool {
+    let line = status_and_line.split_once(": ").map(|it| it.1.trim_end_matches('…'));
+    line.is_some_and(|line| message.contains(line))
+}
