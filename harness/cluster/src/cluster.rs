@@ -102,6 +102,10 @@ pub trait Cluster: Send {
     /// could show what else a power cut has taken.
     fn sync_disks(&self) {}
 
+    /// Tells that a wiped node serves again. The wipe then no longer explains an end of the node.
+    #[doc(hidden)]
+    fn forget_wipe(&self, _node: NodeId) {}
+
     /// Checks whether this cluster can install `fault`. The answer depends on the fault's
     /// parameters and targets, not only on its kind.
     ///

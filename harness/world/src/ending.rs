@@ -61,6 +61,12 @@ pub struct Gap {
     pub what: String,
     /// Number of occurrences.
     pub count: u64,
+    /// Time of the history from which it can have had an effect.
+    pub first: Nanos,
+    /// Time of its last occurrence.
+    pub last: Nanos,
+    /// Whether it concerns something that all hosts share, such as `/tmp`.
+    pub is_shared: bool,
 }
 
 /// Consequence of a [`Gap`].

@@ -20,6 +20,7 @@ mod machines;
 pub(crate) mod memory;
 mod proc_files;
 mod processes;
+mod refusals;
 mod requests;
 mod scheduler;
 mod signals;
@@ -98,8 +99,7 @@ pub(crate) struct World {
     processor: instructions::Processor,
     trace: Trace,
     watch: Option<Box<Watch>>,
-    /// Thing that the current call was refused.
-    refusal: Option<String>,
+    refusals: refusals::Refusals,
     real_limit: Duration,
     ending: Ending,
 }
@@ -134,7 +134,7 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
         processor: instructions::Processor::default(),
         trace: Trace::new(setup.trace, setup.expected, calls::name_of),
         watch: setup.watch,
-        refusal: None,
+        refusals: refusals::Refusals::default(),
         real_limit: setup.real_limit,
         ending: Ending::default(),
     };
@@ -146,17 +146,31 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
 impl World {
     /// Notes something that the world does not model.
     fn gap(&mut self, host: HostId, kind: GapKind, what: impl Into<String>) {
-        let (gaps, mut what) = (&mut self.ending.gaps, what.into());
-        if kind == GapKind::Refused {
-            self.refusal = Some(what.clone());
+        self.add_gap(self.new_gap(host, kind, what));
+    }
+
+    /// Notes a difference from Linux that can also harm the programs of other hosts.
+    fn shared_gap(&mut self, host: HostId, what: &str) {
+        self.add_gap(Gap { is_shared: true, ..self.new_gap(host, GapKind::Inexact, what) });
+    }
+
+    fn new_gap(&self, host: HostId, kind: GapKind, what: impl Into<String>) -> Gap {
+        let now = self.origin.history_time(self.now);
+        Gap { host, kind, what: what.into(), count: 1, first: now, last: now, is_shared: false }
+    }
+
+    fn add_gap(&mut self, mut new: Gap) {
+        let gaps = &mut self.ending.gaps;
+        if gaps.len() >= GAPS_MAX && gaps.iter().all(|it| it.what != new.what) {
+            new.what = "further things".to_owned();
         }
-        if gaps.len() >= GAPS_MAX && gaps.iter().all(|it| it.what != what) {
-            what = "further things".to_owned();
-        }
-        match gaps.iter_mut().find(|it| (it.host, it.kind, &it.what) == (host, kind, &what)) {
-            Some(gap) => gap.count += 1,
-            None => gaps.push(Gap { host, kind, what, count: 1 }),
-        }
+        let is_same =
+            |it: &&mut Gap| (it.host, it.kind, &it.what) == (new.host, new.kind, &new.what);
+        let Some(gap) = gaps.iter_mut().find(is_same) else { return gaps.push(new) };
+        gap.count += 1;
+        gap.first = gap.first.min(new.first);
+        gap.last = new.last;
+        gap.is_shared |= new.is_shared;
     }
 
     /// Gives up after the current turn.

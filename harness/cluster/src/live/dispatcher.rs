@@ -260,6 +260,13 @@ impl Dispatcher {
         });
     }
 
+    pub(super) fn forget_wipe(&self, node: NodeId) {
+        if let Some(supervisor) = self.running.as_ref().and_then(|it| it.supervisors.get(&node)) {
+            // The request cannot fail and takes no time, so nobody waits for its answer.
+            drop(supervisor.send(RequestKind::ForgetWipe, Instant::now()));
+        }
+    }
+
     pub(super) fn start_node(&self, node: NodeId, by: Nanos) {
         let Some(running) = &self.running else { return };
         let Some(supervisor) = running.supervisors.get(&node) else {

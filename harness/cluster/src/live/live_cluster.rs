@@ -125,6 +125,10 @@ impl<H: Host> Cluster for LiveCluster<H> {
         self.dispatcher.machines.iter().for_each(|machine| machine.tell(Order::SyncAll));
     }
 
+    fn forget_wipe(&self, node: NodeId) {
+        self.dispatcher.forget_wipe(node);
+    }
+
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
         self.dispatcher.supports(&self.host, fault)
     }

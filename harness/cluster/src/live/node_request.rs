@@ -49,6 +49,8 @@ pub(super) enum RequestKind {
     SlowHeal(FaultId),
     /// Kill the node, and delete its data.
     Wipe,
+    /// Stop taking the wipe for the reason of an end, because the node serves again.
+    ForgetWipe,
     /// Take a step of an own fault.
     Own(OwnStep),
     /// Heal everything. A node that is down stays down, unless it ran before the test.

@@ -223,6 +223,7 @@ impl NodeSupervisor {
             RequestKind::Slow(id, speed) => self.slow_down(id, speed).await,
             RequestKind::SlowHeal(id) => self.restore_speed(id).await,
             RequestKind::Wipe => self.kill_and_wipe(by).await,
+            RequestKind::ForgetWipe => self.forget_wipe(),
             RequestKind::Release => self.release(by).await,
         }
     }

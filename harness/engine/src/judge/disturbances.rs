@@ -1,14 +1,23 @@
 //! Things that happened to the nodes although no fault asked for them.
 
-use serde::{Deserialize, Serialize};
-use tribunal_history::{Check, FaultFamily, FaultRecord, Nanos};
+use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+use tribunal_history::{Check, FaultFamily, FaultId, FaultRecord, Nanos, NodeId};
+
+use super::excuse::{Excuse, ExcuseCause, ViolationClass};
 use super::stall::Stall;
 
 /// Largest number of stalls that a run records. Later ones can explain nothing more than these.
 const STALLS_MAX: usize = 1_000;
 /// Largest number of stalls that a report names.
 const SHOWN_MAX: usize = 5;
+/// Shortest hold after which a program may rightly take its thread for stuck, and give up.
+const STUCK_MIN: Nanos = Nanos::from_secs(1);
+/// Classes that even a brief hold can cause. Checkers of promises about time leave out the pauses
+/// of the record, which has no holds.
+pub(super) const OF_BRIEF_HOLDS: &[ViolationClass] =
+    &[ViolationClass::MissedDeadline, ViolationClass::WrongTimeout];
 
 /// Stalls of the machine, and calls that clocks and disks could not follow. Each may explain a
 /// later violation.
@@ -21,12 +30,21 @@ pub struct Disturbances {
     pub(super) clock_gap: Option<Nanos>,
     /// Time from which a call may have failed, or data may have been lost, by Tribunal's fault.
     pub(super) data_gap: Option<Nanos>,
-    /// Whether a virtual world may have answered a call unlike Linux, which can stop a program.
+    /// Excuses from the calls that a virtual world may have answered unlike Linux.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) inexact_calls: Vec<Excuse>,
+    /// Whether there were such calls, in the file of a release that stored neither node nor time.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) has_inexact_calls: bool,
+    pub(super) has_inexact_calls: bool,
     /// Whether the stalls are those of single threads, which the plan of a virtual run has held.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_holds: bool,
+    /// Wipes that a node has overcome, each with the time at which the node served again.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) served_again: Vec<(FaultId, NodeId, Nanos)>,
+    /// Times of the fatal lines, by file and number. They come from the logs.
+    #[serde(skip)]
+    pub(crate) line_times: BTreeMap<(String, u64), Nanos>,
 }
 
 impl Disturbances {
@@ -68,11 +86,48 @@ impl Disturbances {
         Some(Stall { began: self.stalls[0].began, longest })
     }
 
+    /// The disturbances as excuses.
+    pub(super) fn excuses(&self) -> Vec<Excuse> {
+        use ExcuseCause::{Gap, Hold};
+        use ViolationClass::{Crash, Invention, MissedDeadline, NoProgress};
+        let mut all = self.inexact_calls.clone();
+        if self.has_inexact_calls {
+            all.push(Excuse::lasting(Gap, Nanos::ZERO, &[Crash, NoProgress, MissedDeadline]));
+        }
+        all.extend(self.data_gap.map(|from| Excuse::lasting(Gap, from, ViolationClass::ALL)));
+        // A wrong clock changes when things happen. It creates no data.
+        let mut of_clocks = ViolationClass::ALL.to_vec();
+        of_clocks.retain(|class| *class != Invention);
+        all.extend(self.clock_gap.map(|from| Excuse::lasting(Gap, from, &of_clocks)));
+        // The claim limits this further: a stall causes no more than a pause may.
+        let first_stall = self.stalls.first().map(|stall| stall.began);
+        all.extend(
+            first_stall.map(|it| Excuse::lasting(ExcuseCause::Stall, it, ViolationClass::ALL)),
+        );
+        if self.has_holds {
+            all.extend(first_stall.map(|from| Excuse::lasting(Hold, from, OF_BRIEF_HOLDS)));
+            let stuck = self.stalls.iter().find(|hold| hold.longest >= STUCK_MIN);
+            let of_giving_up = [ViolationClass::OF_HANGS, &[Crash]].concat();
+            all.extend(stuck.map(|hold| Excuse::lasting(Hold, hold.began, &of_giving_up)));
+        }
+        all
+    }
+
     /// Time of the first disturbance of each kind.
     pub(super) fn beginnings(&self) -> impl Iterator<Item = Nanos> {
-        [self.stalls.first().map(|it| it.began), self.clock_gap, self.data_gap]
-            .into_iter()
-            .flatten()
+        let first_stall = self.stalls.first().map(|it| it.began);
+        let first_call = self.inexact_calls.iter().map(|it| it.from).min();
+        [first_stall, first_call, self.clock_gap, self.data_gap].into_iter().flatten()
+    }
+
+    /// Excuses that these faults give a node for stopping.
+    pub(crate) fn of_disk_faults(&self, faults: &[FaultRecord], node: NodeId) -> Vec<Excuse> {
+        let excuse = |fault: &FaultRecord| {
+            let served =
+                self.served_again.iter().find(|it| (it.0, it.1) == (fault.planned.id, node));
+            Excuse::of_disk_fault(fault, node, served.map(|(_, _, time)| *time))
+        };
+        faults.iter().filter_map(excuse).collect()
     }
 
     /// Text such as `265 ms at 3.10 s, 400 ms at 9.00 s`.
@@ -99,4 +154,20 @@ impl Disturbances {
 
 fn first_of(faults: &[FaultRecord], families: &[FaultFamily]) -> Option<Nanos> {
     faults.iter().filter(|it| families.contains(&it.planned.family)).filter_map(|it| it.begun).min()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Incident;
+
+    #[test]
+    fn inexact_calls_of_a_release_count_for_all_nodes_and_times() {
+        let stored = r#"{"stalls":[],"clock_gap":null,"data_gap":null,"has_inexact_calls":true}"#;
+        let excuses = serde_json::from_str::<Disturbances>(stored).unwrap().excuses();
+        let explains = |incident| excuses.iter().any(|excuse| excuse.explains(&incident));
+        assert!(explains(Incident::crash(NodeId(3), Some(Nanos::ZERO))));
+        assert!(explains(Incident::by(ViolationClass::NoProgress, Some(Nanos::ZERO))));
+        assert!(!explains(Incident::by(ViolationClass::WrongAnswer, None)));
+    }
 }

@@ -10,6 +10,8 @@ use tribunal_history::{
     Cost, FaultRecord, Finding, Nanos, NodeEvent, NodeId, NodeState, Record, Verdict,
 };
 
+use super::excuse::{Excuse, ExcuseCause, Incident, ViolationClass};
+
 const REFUSED: &str =
     "does not run on its own files, although its disk only reported errors and is sound again";
 const UNDECIDED: &str = "stayed down after disk errors, but another fault or a missing peer may \
@@ -21,17 +23,18 @@ pub(crate) fn failed_start(record: &Record, disks: &[DiskUse], origin: Instant) 
     let time = |at: Instant| Nanos::from(at.saturating_duration_since(origin));
     let starts = NodeId::all(disks.len() as u16).map(|it| (it, &disks[it.slot()].failed_start));
     let starts: Vec<_> = starts.collect();
-    let is_unexplained = |(node, start): &(NodeId, &FailedStart)| {
-        let span = (time(start.began), time(start.ended));
+    let incident = |node: NodeId, start: &FailedStart| {
+        Incident::failed_start(node, time(start.began)..=time(start.ended))
+    };
+    let is_unexplained = |&(node, start): &(NodeId, &FailedStart)| {
+        let mut excuses = record.faults.iter().filter_map(|fault| while_in_force(fault, node));
         let mut peers = starts.iter().filter(|(_, failed)| failed.is_none());
-        !record.faults.iter().any(|fault| may_explain(fault, *node, span))
-            && !peers.any(|(peer, _)| is_down(record, *peer, span.0))
+        !excuses.any(|excuse| excuse.explains(&incident(node, start)))
+            && !peers.any(|(peer, _)| is_down(record, *peer, time(start.began)))
     };
     let failed = starts.iter().filter_map(|(node, start)| Some((*node, start.as_ref()?)));
-    let failed = failed.filter(|(node, start)| {
-        let mut earlier = record.faults.iter().filter(|it| has_begun(it, time(start.ended)));
-        !earlier.any(|fault| fault.damages_files_of(*node))
-    });
+    let failed =
+        failed.filter(|(node, start)| !incident(*node, start).follows_from_disk(&record.faults));
     let (node, start) = failed.min_by_key(|it| (!is_unexplained(it), it.1.ended))?;
     let (verdict, anomaly, text) = match is_unexplained(&(node, start)) {
         true => (Verdict::Invalid, PROGRESS, REFUSED),
@@ -51,17 +54,14 @@ pub(crate) fn failed_start(record: &Record, disks: &[DiskUse], origin: Instant) 
     })
 }
 
-/// Whether the fault was in force during this start.
-fn may_explain(fault: &FaultRecord, node: NodeId, (began, ended): (Nanos, Nanos)) -> bool {
+/// Excuse that any fault is for a start of this node, while the fault is in force.
+fn while_in_force(fault: &FaultRecord, node: NodeId) -> Option<Excuse> {
     // The heal of such a fault includes the start, and the cluster knows that no call failed.
     let starts_node = matches!(fault.planned.family, Kill | Power | Disk)
         && fault.resolved.as_ref().is_some_and(|it| it.nodes.contains(&node));
-    let is_in_force = !starts_node && fault.healed.is_none_or(|healed| healed >= began);
-    has_begun(fault, ended) && is_in_force
-}
-
-fn has_begun(fault: &FaultRecord, by: Nanos) -> bool {
-    fault.installed.is_some() && fault.begun.is_some_and(|begun| begun <= by)
+    let from = fault.begun.filter(|_| fault.installed.is_some() && !starts_node)?;
+    let lasting = Excuse::lasting(ExcuseCause::Fault, from, &[ViolationClass::FailedStart]);
+    Some(Excuse { until: fault.healed, ..lasting })
 }
 
 /// Whether a node was down at this time. Some servers give up if they reach no peer.

@@ -2,6 +2,7 @@
 
 use tribunal_history::{ExitRecord, Finding, Verdict};
 
+use super::excuse::{Excuse, ExcuseCause, Incident, ViolationClass};
 use super::sorted::make_unknown;
 
 /// Makes each violation *unknown* that did not certainly happen before a machine was lost. The load
@@ -9,8 +10,10 @@ use super::sorted::make_unknown;
 pub fn doubt_after_loss(findings: &mut [Finding], exits: &[ExitRecord]) {
     let lost = exits.iter().filter(|exit| exit.is_loss());
     let Some(lost) = lost.min_by_key(|exit| exit.time) else { return };
+    let excuse = Excuse::lasting(ExcuseCause::Loss, lost.time, ViolationClass::ALL);
     for finding in findings {
-        if finding.verdict == Verdict::Invalid && finding.at.is_none_or(|at| at >= lost.time) {
+        let incident = Incident::by(ViolationClass::of(None, finding), finding.at);
+        if finding.verdict == Verdict::Invalid && excuse.explains(&incident) {
             make_unknown(finding, &format!("the loss of {}", lost.node));
         }
     }

@@ -12,7 +12,7 @@ mod last_reads;
 
 use tribunal_checkers::{Budget, Checker};
 use tribunal_history::anomalies::{LOST_WRITE, NOT_LINEARIZABLE, STALE_READ};
-use tribunal_history::properties::{LINEARIZABLE, Property};
+use tribunal_history::properties::{LINEARIZABLE, NO_CRASH, Property};
 use tribunal_history::{
     Claim, DetailKind, EventKind, Finding, Function, History, Nanos, Promise, ValueId, Verdict,
 };
@@ -20,7 +20,7 @@ use tribunal_history::{
 use super::allowance::{Allowance, as_of, permits};
 use super::lasting::{is_settled, lasting_anomalies};
 use super::sorted::Judged;
-use super::standing::{Excuses, Standing};
+use super::standing::{Doubt, Excuses, Standing};
 use super::window::in_whole_run;
 use final_values::{FinalValues, name_stale};
 use hidden::{Hidden, HiddenSearch};
@@ -45,6 +45,9 @@ impl Search<'_> {
     pub(super) fn judge_fully(&self, found: Vec<Finding>) -> (Vec<Judged>, bool) {
         let mut is_complete = true;
         let mut all: Vec<Judged> = found.into_iter().map(|it| self.judged(it)).collect();
+        if let Some(other_crashes) = self.behind_explained_crash(&all) {
+            return other_crashes;
+        }
         if all.iter().any(|(_, standing)| standing.is_some()) {
             self.tell_lost_from_stale(&mut all);
             for end in self.excuse_beginnings().into_iter().map(Some).chain([None]) {
@@ -56,6 +59,22 @@ impl Search<'_> {
         let history = &self.excuses.record.history;
         let all = all.into_iter().map(|(it, standing)| (in_whole_run(it, history), standing));
         (all.collect(), is_complete)
+    }
+
+    /// Result for the crashes that no gap explains, if one proves a bug. The checker has one
+    /// finding for all crashes, and that is about the first.
+    fn behind_explained_crash(&self, shown: &[Judged]) -> Option<(Vec<Judged>, bool)> {
+        let is_explained = |(finding, standing): &Judged| {
+            finding.checker == NO_CRASH && *standing == Some(Standing::Doubted(Doubt::Gap))
+        };
+        if !shown.iter().any(is_explained) {
+            return None;
+        }
+        let rest = self.excuses.without_explained_crashes()?;
+        let search = Search { excuses: Excuses { record: &rest, ..self.excuses }, ..*self };
+        let (all, is_complete) = search.judge_fully(self.checker.check(&rest, self.budget));
+        let has_proof = all.iter().any(|(_, standing)| *standing == Some(Standing::Proven));
+        has_proof.then_some((all, is_complete))
     }
 
     /// A finding about the whole record, with its standing.

@@ -1,17 +1,15 @@
 //! Decides what one violation means for its run.
 
-use tribunal_history::anomalies::JOB_NEVER_ENDS;
-use tribunal_history::properties::{FAILURE_DETECTOR, NO_CRASH, NOTHING_INVENTED, RECOVERY};
+use tribunal_history::anomalies::UNASKED_EXIT;
 use tribunal_history::{
-    Claim, FaultFamily, Finding, Nanos, Phase, Promise, Record, RunState, Trial,
+    Claim, FaultFamily, Finding, LogMatch, Nanos, NodeEvent, NodeState, Phase, Promise, Record,
+    RunState, Trial,
 };
 
 use super::allowance::{allowed_by, as_of};
 use super::behind::SetAside;
-use super::disturbances::Disturbances;
-
-/// Shortest hold after which a program may rightly take its thread for stuck, and give up.
-const STUCK_MIN: Nanos = Nanos::from_secs(1);
+use super::disturbances::{Disturbances, OF_BRIEF_HOLDS};
+use super::excuse::{ExcuseCause, Incident, ViolationClass};
 
 /// Facts about a run that its record lacks, and on which the meaning of a violation depends.
 #[derive(Clone, Debug, Default)]
@@ -112,59 +110,89 @@ impl Excuses<'_> {
         if claim.rung(&faults).is_none() {
             return Standing::Doubted(Doubt::UncoveredFault);
         }
-        let Disturbances { stalls, clock_gap, data_gap, has_inexact_calls, has_holds } =
-            &self.circumstances.disturbances;
-        let came_first =
-            |since: Option<Nanos>| since.is_some_and(|it| until.is_none_or(|end| it <= end));
-        // Wrong clocks and stalls change when things happen. They create no data.
-        let depends_on_time = violation.checker != NOTHING_INVENTED;
-        if came_first(*data_gap)
-            || came_first(*clock_gap) && depends_on_time
-            || *has_inexact_calls && is_lack_of_progress(promise, violation)
-        {
+        let class = ViolationClass::of(promise, violation);
+        let incidents = self.incidents(class, violation, until);
+        let disturbances = &self.circumstances.disturbances;
+        let excuses = disturbances.excuses();
+        let follows = |cause| {
+            let mut of_cause = excuses.iter().filter(|excuse| excuse.cause == cause);
+            of_cause.any(|excuse| incidents.iter().any(|incident| excuse.explains(incident)))
+        };
+        if follows(ExcuseCause::Gap) {
             return Standing::Doubted(Doubt::Gap);
         }
-        let mut earlier = stalls.iter().filter(|it| came_first(Some(it.began)));
-        if *has_holds && earlier.any(|it| hold_explains(it.longest, promise, violation)) {
+        if follows(ExcuseCause::Hold) {
             return Standing::Doubted(Doubt::Stall);
         }
-        faults.hits_leader |= *has_holds;
+        faults.hits_leader |= disturbances.has_holds;
         // Nobody knows whether the nodes stalled too, so what a pause allows is not expected.
         faults.insert(FaultFamily::Pause);
         let pause_excuses = || match claim.rung(&faults) {
-            None => depends_on_time,
+            // A pause changes when things happen. It creates no data.
+            None => class != ViolationClass::Invention,
             Some(_) => {
                 let pause = Some(FaultFamily::Pause);
                 allowed_by(self.claim, self.record, (promise, violation), false, pause).is_some()
             }
         };
-        match came_first(stalls.first().map(|it| it.began)) && pause_excuses() {
+        match follows(ExcuseCause::Stall) && pause_excuses() {
             true => Standing::Doubted(Doubt::Stall),
             false => Standing::Proven,
         }
     }
+
+    /// Incidents that a violation may stand for. Only crashes have a node and an exact time.
+    fn incidents(
+        &self,
+        class: ViolationClass,
+        violation: &Finding,
+        until: Option<Nanos>,
+    ) -> Vec<Incident> {
+        let mut crashes: Vec<Incident> = match class {
+            ViolationClass::Crash if violation.anomaly == UNASKED_EXIT => {
+                let exits = self.record.node_events.iter().filter_map(unasked_exit);
+                exits.filter(|exit| Some(*exit.during.start()) == violation.at).collect()
+            }
+            ViolationClass::Crash => {
+                self.record.log_matches.iter().map(|line| self.fatal_line(line)).collect()
+            }
+            _ => Vec::new(),
+        };
+        crashes.retain(|it| it.node.is_some_and(|node| node.to_string() == violation.subject));
+        if crashes.is_empty() { vec![Incident::by(class, until)] } else { crashes }
+    }
+
+    fn fatal_line(&self, line: &LogMatch) -> Incident {
+        let times = &self.circumstances.disturbances.line_times;
+        Incident::fatal_line(line.node, times.get(&(line.file.clone(), line.line)).copied())
+    }
+
+    /// The record without the crashes that an inexact call explains; `None` if it has none.
+    pub(super) fn without_explained_crashes(&self) -> Option<Record> {
+        let excuses = &self.circumstances.disturbances.inexact_calls;
+        let is_explained = |crash: Incident| excuses.iter().any(|excuse| excuse.explains(&crash));
+        let explains_exit = |event: &NodeEvent| unasked_exit(event).is_some_and(is_explained);
+        let explains_line = |line: &LogMatch| is_explained(self.fatal_line(line));
+        let Record { node_events, log_matches, .. } = self.record;
+        (node_events.iter().any(explains_exit) || log_matches.iter().any(explains_line)).then(
+            || {
+                let mut rest = self.record.clone();
+                rest.node_events.retain(|event| !explains_exit(event));
+                rest.log_matches.retain(|line| !explains_line(line));
+                rest
+            },
+        )
+    }
 }
 
-/// Whether each long hold puts a later violation of this promise in doubt. Checkers of promises
-/// about time leave out the pauses of the record, which has no holds.
-pub const fn is_doubted_after_hold(promise: Promise) -> bool {
-    use Promise::{Convergent, EndsWithin, ListedWithin, NonBlocking, OneAtATime};
-    matches!(promise, Convergent | EndsWithin(_) | ListedWithin(_) | NonBlocking | OneAtATime)
+fn unasked_exit(event: &NodeEvent) -> Option<Incident> {
+    let NodeEvent::State { time, node, state: NodeState::Down, asked: false, .. } = event else {
+        return None;
+    };
+    Some(Incident::crash(*node, Some(*time)))
 }
 
-/// Whether a hold of this length may cause the violation even if the claim covers pauses.
-fn hold_explains(length: Nanos, promise: Option<Promise>, violation: &Finding) -> bool {
-    promise.is_some_and(is_doubted_after_hold)
-        || violation.checker == FAILURE_DETECTOR
-        || length >= STUCK_MIN
-            && (is_lack_of_progress(promise, violation) || violation.anomaly == JOB_NEVER_ENDS)
-}
-
-/// Whether a program that hangs or gives up is enough to cause this violation.
-fn is_lack_of_progress(promise: Option<Promise>, violation: &Finding) -> bool {
-    use Promise::{AtLeastOnce, Convergent, EndsWithin, ListedWithin, NonBlocking, NothingLost};
-    // Where reads may be stale, a change that is still on its way looks like a lost one.
-    let is_eventual = matches!(promise, Some(AtLeastOnce | Convergent | NothingLost));
-    let has_deadline = matches!(promise, Some(EndsWithin(_) | ListedWithin(_) | NonBlocking));
-    is_eventual || has_deadline || [RECOVERY, NO_CRASH].contains(&violation.checker.as_str())
+/// Whether each long hold puts a later violation of this promise in doubt.
+pub fn is_doubted_after_hold(promise: Promise) -> bool {
+    ViolationClass::of_promise(promise).is_some_and(|class| OF_BRIEF_HOLDS.contains(&class))
 }

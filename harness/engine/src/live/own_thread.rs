@@ -100,6 +100,11 @@ impl Cluster for Background {
         self.cluster.sync_disks();
     }
 
+    fn forget_wipe(&self, node: NodeId) {
+        let _entered = self.runtime.enter();
+        self.cluster.forget_wipe(node);
+    }
+
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
         self.cluster.supports(fault)
     }

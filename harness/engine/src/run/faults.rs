@@ -67,6 +67,8 @@ pub(super) struct FaultTracker {
     pub(super) has_programs: bool,
     /// Such nodes that have stopped after a fault of their disk, which they may.
     pub(super) disk_victims: BTreeSet<NodeId>,
+    /// Wipes that a node has overcome, each with the time at which the node served again.
+    pub(super) served_again: Vec<(FaultId, NodeId, Nanos)>,
     /// Nodes that are down after a crash, if the run goes on without them.
     pub(super) crashed: BTreeSet<NodeId>,
 }
@@ -175,6 +177,7 @@ impl FaultTracker {
             invoked: 0,
             has_programs: false,
             disk_victims: BTreeSet::new(),
+            served_again: Vec::new(),
             crashed: BTreeSet::new(),
         }
     }

@@ -4,7 +4,8 @@ use std::collections::{BTreeSet, VecDeque};
 
 use tribunal_cluster::{Command, Entry};
 use tribunal_history::{
-    ErrorClass, Nanos, NodeId, OpId, Operation, Outcome, Plan, ProcessId, RATE_MAX, Random,
+    ErrorClass, Function, Nanos, NodeId, OpId, Operation, Outcome, Plan, ProcessId, RATE_MAX,
+    Random,
 };
 
 use super::Outstanding;
@@ -241,10 +242,11 @@ impl Threads {
         self.outstanding.remove(position).map(|(_, operation)| operation)
     }
 
-    /// Node of an operation in progress.
-    pub(super) fn node_of(&self, id: OpId) -> Option<NodeId> {
+    /// Node and function of an operation in progress.
+    pub(super) fn operation_of(&self, id: OpId) -> Option<(NodeId, Function)> {
         let position = self.outstanding.binary_search_by_key(&id, |(id, _)| *id).ok()?;
-        Some(self.all[self.outstanding[position].1.thread as usize].node)
+        let (_, outstanding) = &self.outstanding[position];
+        Some((self.all[outstanding.thread as usize].node, outstanding.operation.function))
     }
 
     /// Node of each operation in progress.

@@ -2,8 +2,8 @@
 
 use tribunal_history::Nanos;
 
-use super::{RunFolder, StoreError};
-use crate::Disturbances;
+use super::{RunFolder, StoreError, log_matches};
+use crate::{Disturbances, Excuse};
 
 const FILE: &str = "disturbances.json";
 
@@ -16,15 +16,16 @@ impl RunFolder {
         }
     }
 
-    /// Adds that a virtual world may have answered a call unlike Linux.
+    /// Adds the excuses from calls that a virtual world may have answered unlike Linux.
     ///
     /// # Errors
     /// If the file cannot be written.
     #[doc(hidden)]
-    pub fn note_inexact_calls(&self) -> Result<(), StoreError> {
-        let mut disturbances = self.disturbances().unwrap_or_default();
-        disturbances.has_inexact_calls = true;
-        self.write_disturbances(&disturbances)
+    pub fn note_inexact_calls(&self, excuses: Vec<Excuse>) -> Result<(), StoreError> {
+        let mut disturbances = self.stored_disturbances().unwrap_or_default();
+        disturbances.inexact_calls = excuses;
+        // Also without excuses: if the file is missing, the calls put every violation in doubt.
+        self.replace_json(FILE, &disturbances)
     }
 
     /// Adds the holds of a virtual run that count as pauses, each with its beginning and length.
@@ -33,7 +34,7 @@ impl RunFolder {
     /// If the file cannot be written.
     #[doc(hidden)]
     pub fn note_holds(&self, holds: &[(Nanos, Nanos)]) -> Result<(), StoreError> {
-        let mut disturbances = self.disturbances().unwrap_or_default();
+        let mut disturbances = self.stored_disturbances().unwrap_or_default();
         disturbances.note_holds(holds);
         self.write_disturbances(&disturbances)
     }
@@ -41,6 +42,19 @@ impl RunFolder {
     /// Disturbances of the run; `None` if it has no readable file of them.
     #[doc(hidden)]
     pub fn disturbances(&self) -> Option<Disturbances> {
+        let mut disturbances = self.stored_disturbances()?;
+        if !disturbances.inexact_calls.is_empty() {
+            let lines = log_matches(self, Some(&self.fatal_texts())).into_iter();
+            disturbances.line_times.extend(lines.filter_map(|found| {
+                let time = self.time_and_next_line(&found).0?;
+                Some(((found.file, found.line), time))
+            }));
+        }
+        Some(disturbances)
+    }
+
+    /// The file alone, without the times of fatal lines.
+    pub(super) fn stored_disturbances(&self) -> Option<Disturbances> {
         self.read_json(FILE).ok()
     }
 }

@@ -9,6 +9,7 @@ use tribunal_cluster::LineKind;
 use tribunal_history::{FaultRecord, LogExcerpt, LogMatch, Nanos, NodeId};
 
 use super::RunFolder;
+use crate::Incident;
 
 /// Lines per log in the report.
 const TAIL_LINES: usize = 200;
@@ -22,8 +23,6 @@ const LINE_CHARS_MAX: usize = 500;
 const MATCHES_MAX: usize = 20;
 /// Limit of bytes read per log.
 const LOG_BYTES_MAX: u64 = 64 << 20;
-/// Time by which a line may have arrived later than recorded.
-const TIME_ERROR: Nanos = Nanos::from_millis(1);
 /// Texts that a healthy node never logs.
 const FATAL_TEXTS: &[&str] = &["panicked at", "fatal:", "FATAL", "assertion failed", "SIGSEGV"];
 
@@ -70,27 +69,18 @@ impl RunFolder {
     }
 
     /// As [`log_matches`], without the lines that a node logged while its disk reported errors,
-    /// or at any time after its files were damaged.
+    /// at any time after its files were damaged, or between a wipe and its return to service.
     pub fn fatal_lines(&self, texts: Option<&[String]>, faults: &[FaultRecord]) -> Vec<LogMatch> {
+        let disturbances = self.stored_disturbances().unwrap_or_default();
         let mut lines = log_matches(self, texts);
         lines.retain(|found| {
-            let harms = faults.iter().filter(|fault| fault.harms_disk_of(found.node));
-            let end = |it: &FaultRecord| it.healed.filter(|_| !it.damages_files_of(found.node));
-            let spans: Vec<_> = harms.filter_map(|it| Some((it.begun?, end(it)))).collect();
-            if spans.is_empty() {
+            let excuses = disturbances.of_disk_faults(faults, found.node);
+            // Spares a pass over the log.
+            if excuses.is_empty() {
                 return true;
             }
-            let is_outside = |time: Nanos| {
-                spans.iter().all(|(begun, end)| {
-                    time + TIME_ERROR < *begun || end.is_some_and(|end| time > end)
-                })
-            };
-            let (mut number, mut counts) = (0, false);
-            each_timed_line(&self.path().join(&found.file), &mut |_, time| {
-                number += 1;
-                counts |= number == found.line && time.is_some_and(is_outside);
-            });
-            counts
+            let incident = Incident::fatal_line(found.node, self.time_and_next_line(found).0);
+            !excuses.iter().any(|excuse| excuse.explains(&incident))
         });
         lines
     }

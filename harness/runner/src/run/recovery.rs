@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::RunOutput;
+use tribunal_engine::{Incident, RunOutput};
 use tribunal_history::anomalies::PROGRESS;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
@@ -85,14 +85,15 @@ fn had_its_chance(output: &RunOutput) -> bool {
     let is_crash =
         |it: &FaultRecord| matches!(it.planned.family, FaultFamily::Kill | FaultFamily::Power);
     // A node may refuse a damaged disk, and the others may need it.
+    let is_lost_to_disk = |node: NodeId| match last_state(output, node) {
+        Some(NodeState::Running) => false,
+        Some(NodeState::Starting) => {
+            Incident::failed_start(node, Nanos::ZERO..=Nanos::MAX).follows_from_disk(&record.faults)
+        }
+        _ => Incident::crash(node, None).follows_from_disk(&record.faults),
+    };
     let took_a_node = |it: &FaultRecord| {
-        let has_stopped = |node: &NodeId| match last_state(output, *node) {
-            Some(NodeState::Running) => false,
-            // Reported errors are no reason for a start that never ends.
-            Some(NodeState::Starting) => it.damages_files_of(*node),
-            _ => it.harms_disk_of(*node),
-        };
-        targets(it).any(|node| has_stopped(&node)) || it.is_installed() && it.planned.is_departure()
+        targets(it).any(is_lost_to_disk) || it.is_installed() && it.planned.is_departure()
     };
     !summary.interrupted
         && summary.harness_error.is_none()

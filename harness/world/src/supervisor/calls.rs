@@ -30,7 +30,7 @@ use table::{TABLE, TREATMENTS, Treatment};
 
 use super::World;
 use super::call::{Call, DONE, Handled, Outcome};
-use crate::GapKind;
+use super::refusals::{LIBUV_RING_SIZES, Refusal};
 use crate::sys::{ANSWER_CALL, REQUEST_CALL};
 
 pub(super) fn name_of(number: i64) -> String {
@@ -53,7 +53,12 @@ impl World {
     }
 
     fn refuse(&mut self, call: &Call, errno: Errno) -> Handled {
-        self.gap(call.host, GapKind::Refused, format!("the system call {}", name_of(call.number)));
+        // Other programs may need io_uring, so only the question of libuv is routine.
+        let is_of_libuv = call.number == libc::SYS_io_uring_setup
+            && LIBUV_RING_SIZES.contains(&call.int(0))
+            && self.is_starting(call.process);
+        let kind = if is_of_libuv { Refusal::Routine } else { Refusal::Final };
+        self.note_refusal(call.host, kind, format!("the system call {}", name_of(call.number)));
         Err(errno)
     }
 

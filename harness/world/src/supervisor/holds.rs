@@ -41,6 +41,9 @@ impl Holds {
 impl World {
     /// Holds act only during the load, so that none delays a start or a recovery.
     pub(super) fn set_load(&mut self, is_running: bool) {
+        if is_running {
+            self.refusals.load_began = Some(self.now);
+        }
         self.holds.are_on = is_running && !self.holds.waiting.is_empty();
         while let Some((&thread, _)) = self.holds.kept.first_key_value() {
             self.end_hold(thread);

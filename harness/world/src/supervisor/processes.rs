@@ -11,14 +11,11 @@ use tribunal_history::Random;
 use super::World;
 use super::files::FileId;
 use super::proc_files::Fields;
+use super::refusals::Refused;
 use super::stops::Stop;
 use super::timers::TimerId;
-use crate::GapKind;
-use crate::ids::{HostId, Member, SECOND, Time};
+use crate::ids::{HostId, Member, Time};
 use crate::sys::{descriptors, tracing};
-
-/// Time after a refusal in which the failure of a process may be its consequence.
-const GIVING_UP: Time = SECOND;
 
 pub(super) struct Process {
     pub(super) member: Member,
@@ -48,8 +45,8 @@ pub(super) struct Process {
     /// `sigaction` of SIGSEGV, if it has a lasting handler.
     pub(super) fault_handler: Option<[u64; 4]>,
     pub(super) may_lack_fault_handler: bool,
-    /// Latest thing that the world refused it, and when.
-    pub(super) refusal: Option<(String, Time)>,
+    /// Things that the world has refused it.
+    pub(super) refused: BTreeMap<String, Refused>,
 }
 
 /// Past processes and boots of a host.
@@ -101,7 +98,7 @@ impl World {
             orphan_signal: 0,
             fault_handler: None,
             may_lack_fault_handler: false,
-            refusal: None,
+            refused: BTreeMap::new(),
         };
         Ok(self.processes.entry(id).or_insert(process))
     }
@@ -193,12 +190,9 @@ impl World {
 
     /// Follows the end of a process that has called `exit_group` or got a fatal signal.
     pub(super) fn end_process_of(&mut self, thread: Pid) {
-        let (id, name) = (self.thread(thread).process, self.describe(thread));
-        let (host, refusal) = (self.thread(thread).host, self.process(id).refusal.take());
+        let id = self.thread(thread).process;
+        let name = self.describe(thread);
         let status = self.end_process(id);
-        if let Some((what, _)) = refusal.filter(|it| status != 0 && self.now < it.1 + GIVING_UP) {
-            self.gap(host, GapKind::Inexact, format!("a process that failed soon after {what}"));
-        }
         // Every SIGKILL inside the world goes through `kill_process`.
         if status == libc::SIGKILL {
             self.fail_killed(&name);
@@ -219,6 +213,7 @@ impl World {
         let status = threads.iter().rev().fold(0, |_, thread| self.reap_thread(*thread));
         self.forget_program(id);
         let Some(process) = self.processes.remove(&id) else { return status };
+        self.settle_refusals(process.member.host, process.refused, status);
         process.interval_timers.into_iter().flatten().for_each(|it| self.remove_timer(it));
         self.wake_changed_futexes(process.member.host);
         self.census(process.member.host).zombies.push(id);

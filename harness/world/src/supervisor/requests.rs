@@ -5,7 +5,7 @@ use std::io;
 use nix::sys::statvfs::statvfs;
 use serde::Serialize;
 use tribunal_cluster::NodeOutage;
-use tribunal_history::{Branch, NodeId, WorldTiming};
+use tribunal_history::{Branch, Nanos, NodeId, WorldTiming};
 
 use super::World;
 use super::call::Call;
@@ -13,7 +13,7 @@ use super::holds::Holds;
 use crate::ids::Origin;
 use crate::layout::OWN_FOLDERS;
 use crate::protocol::Request;
-use crate::{GapKind, HostId};
+use crate::{Gap, GapKind, HostId};
 
 /// Share of a file system below which the free part may be too small for a node's next file.
 const FULL_BELOW_ONE_IN: u64 = 8;
@@ -89,7 +89,9 @@ impl World {
             if space.blocks_free() < space.blocks() / FULL_BELOW_ONE_IN || space.files_free() == 0 {
                 let size = (space.blocks() * space.fragment_size()) >> 20;
                 let what = format!("a nearly full {folder}, which has {size} MiB");
-                self.gap(host, GapKind::Inexact, what);
+                let gap = self.new_gap(host, GapKind::Inexact, what);
+                // Nobody has watched the folder fill up, so it may have been full at any time.
+                self.add_gap(Gap { first: Nanos::ZERO, is_shared: true, ..gap });
             }
         }
     }

@@ -128,9 +128,7 @@ impl World {
         if handled == Ok(Outcome::Replaced) || !self.threads.contains_key(&id) {
             return Break(());
         }
-        if let Some(what) = self.refusal.take() {
-            self.process(call.process).refusal = Some((what, self.now));
-        }
+        self.keep_refusal(call.process);
         if handled == Ok(Outcome::Pass) && self.thread(id).has_executed {
             handled = self.execute(call, call.number, &call.args).map(Outcome::Return);
         }

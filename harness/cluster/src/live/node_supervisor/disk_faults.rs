@@ -19,7 +19,8 @@ pub(super) enum Files {
     Damaged,
     /// The damage was undone, except where the node had changed the files since.
     Repaired,
-    /// They were deleted while the node was a member. To stop is then the safe thing to do.
+    /// They were deleted while the node was a member. To stop is the safe thing to do, until the
+    /// node has served again.
     Wiped,
 }
 

@@ -46,6 +46,15 @@ impl NodeSupervisor {
         killed.and(NodeOutcome::done(format!("{what} of {node} deleted")))
     }
 
+    /// Takes the files that the node has written since its wipe as its own.
+    pub(super) fn forget_wipe(&mut self) -> NodeOutcome {
+        if self.files == Files::Wiped {
+            self.files = Files::Intact;
+            self.publish_status();
+        }
+        NodeOutcome::done("serves again")
+    }
+
     /// Number of files that the node has added or changed, if its host can tell.
     async fn written_files(&mut self, by: Instant) -> Option<usize> {
         let files = data_folder(&self.options.folder, self.options.node);

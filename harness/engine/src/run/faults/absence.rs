@@ -44,8 +44,9 @@ impl FaultTracker {
 
     /// Takes the new state of a node.
     pub(in crate::run) fn node_changed(&mut self, node: NodeId, state: NodeState) {
-        let is_harmed = || self.entries.iter().any(|entry| entry.record.harms_disk_of(node));
-        let is_damaged = || self.entries.iter().any(|entry| entry.record.damages_files_of(node));
+        let lasting = || self.entries.iter().filter(|entry| !self.has_overcome(node, entry));
+        let is_harmed = || lasting().any(|entry| entry.record.harms_disk_of(node));
+        let is_damaged = || lasting().any(|entry| entry.record.damages_files_of(node));
         if state == NodeState::Running || state == NodeState::Starting && !is_damaged() {
             self.disk_victims.remove(&node);
         } else if state == NodeState::Down && self.has_programs && is_harmed() {

@@ -1,13 +1,41 @@
 //! Wipes of unmodified programs, which keep a node down and must leave copies of its data.
 
-use tribunal_history::{DiskFault, FaultFamily, NodeId, PlannedKind, Targets};
+use tribunal_history::{DiskFault, FaultFamily, Nanos, NodeId, PlannedKind, Targets};
 
 use super::{FaultEntry, FaultTracker, Stage};
+
+/// Time without faults that a wiped node gets to hear from its peers. They may tell it that it has
+/// lost data, and it may then stop.
+const CONTACT_TIME: Nanos = Nanos::from_secs(1);
 
 impl FaultTracker {
     /// Whether the fault is such a wipe. A simulated node restarts at once.
     pub(super) fn is_live_wipe(&self, entry: &FaultEntry) -> bool {
         self.has_programs && entry.record.planned.kind == PlannedKind::Disk(DiskFault::Wipe)
+    }
+
+    /// Whether the fault is a wipe after which this node has served again.
+    pub(super) fn has_overcome(&self, node: NodeId, entry: &FaultEntry) -> bool {
+        self.served_again.iter().any(|it| (it.0, it.1) == (entry.record.planned.id, node))
+    }
+
+    /// Takes a change that a running node has acknowledged. Returns true if the node has thereby
+    /// overcome a wipe. A read would not show that, because an empty node can answer it alone.
+    pub(in crate::run) fn overcome_wipes(&mut self, node: NodeId, now: Nanos) -> bool {
+        let wipes = self.entries.iter().filter(|entry| {
+            self.is_live_wipe(entry)
+                && entry.record.harms_disk_of(node)
+                && !self.has_overcome(node, entry)
+        });
+        let wipes: Vec<_> = wipes.map(|entry| (entry.record.planned.id, node, now)).collect();
+        let is_recent = |entry: &FaultEntry| {
+            entry.is_in_force() || entry.record.healed.is_some_and(|it| now < it + CONTACT_TIME)
+        };
+        if wipes.is_empty() || self.entries.iter().any(is_recent) {
+            return false;
+        }
+        self.served_again.extend(wipes);
+        true
     }
 
     /// Refuses a wipe of a node that is still starting after the last one. It would wait for that

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::{RunFolder, RunOutput};
-use tribunal_history::GateKind;
+use tribunal_engine::{Excuse, ExcuseCause, RunFolder, RunOutput, ViolationClass};
+use tribunal_history::{GateKind, Nanos, NodeEvent, NodeId, NodeState, Record};
 use tribunal_world::{Gap, GapKind, HostId};
 
 /// Largest number of gaps of one kind that a row names.
@@ -22,9 +22,52 @@ pub(super) fn note(gaps: &[Gap], folder: &RunFolder, output: &mut RunOutput) {
     if let Some(figure) = inexact {
         let remedy = "try the plan in real time, with `tribunal replay --cluster namespace`";
         output.health.push(GateKind::CallsFollowed.check(false, figure, remedy));
+        let inexact = gaps.iter().filter(|gap| gap.kind == GapKind::Inexact);
+        let excuses = inexact.flat_map(|gap| [for_hangs(gap, output), for_crashes(gap, output)]);
         // Without the file, the row alone casts doubt on every violation.
-        output.harness_errors.extend(folder.note_inexact_calls().err().map(|it| it.to_string()));
+        let noted = folder.note_inexact_calls(excuses.flatten().collect());
+        output.harness_errors.extend(noted.err().map(|it| it.to_string()));
     }
+}
+
+/// Excuse for the whole system, which one program that hangs can block. `None` for a gap after the
+/// final reads, as in a step.
+fn for_hangs(gap: &Gap, output: &RunOutput) -> Option<Excuse> {
+    let ended = output.summary.phases.last().and_then(|span| span.ended);
+    let excuse = Excuse::lasting(ExcuseCause::Gap, gap.first, ViolationClass::OF_HANGS);
+    ended.is_none_or(|ended| gap.first <= ended).then_some(excuse)
+}
+
+/// Excuse for the node of the gap, which may give up. `None` for a gap of the clients alone.
+fn for_crashes(gap: &Gap, output: &RunOutput) -> Option<Excuse> {
+    let excuse = Excuse::lasting(ExcuseCause::Gap, gap.first, &[ViolationClass::Crash]);
+    match gap.host {
+        _ if gap.is_shared => Some(excuse),
+        HostId::CONTROLLER => None,
+        HostId(number) => {
+            let node = NodeId(number);
+            let until = served_after_restart(&output.record, node, gap.last);
+            Some(Excuse { node: Some(node), until, ..excuse })
+        }
+    }
+}
+
+/// Time at which a node that went down after `since` was running again and answered a client. The
+/// processes that ran until `since` are then gone, and new ones work without them.
+fn served_after_restart(record: &Record, wanted: NodeId, since: Nanos) -> Option<Nanos> {
+    let entered = |wanted_state, since| {
+        record.node_events.iter().find_map(|event| match *event {
+            NodeEvent::State { node, state, time, .. } => {
+                (node == wanted && state == wanted_state && time >= since).then_some(time)
+            }
+            NodeEvent::Note { .. } => None,
+        })
+    };
+    let down = entered(NodeState::Down, since)?;
+    let running = entered(NodeState::Running, down)?;
+    let calls = record.history.calls();
+    let later = calls.iter().filter(|it| it.node == Some(wanted) && it.invoked_at >= running);
+    later.filter(|call| call.result().is_some()).filter_map(|call| call.completed_at).min()
 }
 
 /// Text such as `refused: io_uring_setup (n1, n2)`; `None` without such gaps.

@@ -6,6 +6,7 @@ use super::time::usage;
 use crate::GapKind;
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, DONE, Handled, Outcome};
+use crate::supervisor::refusals::Refusal;
 use crate::supervisor::threads::Absence;
 use crate::supervisor::waiting::OnSignal;
 
@@ -25,7 +26,11 @@ impl World {
         let flags = if call.number == libc::SYS_clone { call.int(0) } else { 0 };
         let is_thread = flags & libc::CLONE_THREAD != 0;
         if flags & REFUSED_FLAGS != 0 || is_thread != (flags & libc::CLONE_FILES != 0) {
-            self.gap(call.host, GapKind::Refused, format!("clone with the flags {flags:#x}"));
+            self.note_refusal(
+                call.host,
+                Refusal::Final,
+                format!("clone with the flags {flags:#x}"),
+            );
             return Err(Errno::EPERM);
         }
         let (count, most, things) = if is_thread {

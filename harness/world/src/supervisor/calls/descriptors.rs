@@ -9,6 +9,7 @@ use crate::GapKind;
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, Handled, Outcome};
 use crate::supervisor::files::Kind;
+use crate::supervisor::refusals::Refusal;
 use crate::supervisor::waiting::OnSignal;
 
 impl World {
@@ -52,12 +53,16 @@ impl World {
             libc::AF_INET | libc::AF_INET6 => self.create_socket(call),
             // The kernel knows none of our sockets. Programs then read the lists in `/proc/net`.
             libc::AF_NETLINK if call.int(2) == libc::NETLINK_SOCK_DIAG => {
-                self.gap(call.host, GapKind::Refused, "a list of sockets through netlink");
+                self.note_refusal(call.host, Refusal::Final, "a list of sockets through netlink");
                 Err(Errno::EPROTONOSUPPORT)
             }
             libc::AF_UNIX | libc::AF_NETLINK => Ok(Outcome::Pass),
             family => {
-                self.gap(call.host, GapKind::Refused, format!("a socket of family {family}"));
+                self.note_refusal(
+                    call.host,
+                    Refusal::Final,
+                    format!("a socket of family {family}"),
+                );
                 Err(Errno::EAFNOSUPPORT)
             }
         }

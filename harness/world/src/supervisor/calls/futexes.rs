@@ -6,12 +6,13 @@ use nix::errno::Errno;
 use nix::unistd::Pid;
 use tribunal_tracer::Clock;
 
+use crate::HostId;
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, DONE, Handled, Outcome};
 use crate::supervisor::clocks::Deadline;
 use crate::supervisor::proc_files::shared_place;
+use crate::supervisor::refusals::Refusal;
 use crate::supervisor::waiting::OnSignal;
-use crate::{GapKind, HostId};
 
 const ALL_BITS: i32 = -1;
 
@@ -77,7 +78,7 @@ impl World {
             libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => self.futex_requeue(call)?,
             libc::FUTEX_WAKE_OP => self.futex_wake_op(call)?,
             _ => {
-                self.gap(call.host, GapKind::Refused, "a futex with priority inheritance");
+                self.note_refusal(call.host, Refusal::Final, "a futex with priority inheritance");
                 return Err(Errno::ENOSYS);
             }
         }))

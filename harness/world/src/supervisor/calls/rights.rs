@@ -45,7 +45,7 @@ impl World {
             if self.files.in_transit.len() > IN_TRANSIT_MAX {
                 let (_, oldest) = self.files.in_transit.remove(0);
                 self.release_file(oldest);
-                self.gap(call.host, GapKind::Inexact, "sent sockets that no process has received");
+                self.shared_gap(call.host, "sent sockets that no process has received");
             }
         }
     }

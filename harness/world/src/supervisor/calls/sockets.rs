@@ -16,6 +16,7 @@ use crate::ending::GapKind;
 use crate::network::{Protocol, SocketId};
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, Handled, Outcome};
+use crate::supervisor::refusals::Refusal;
 
 /// Flags that `socket` and `accept4` take for the new descriptor.
 const DESCRIPTOR_FLAGS: i32 = libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
@@ -33,7 +34,10 @@ impl World {
             (..=-1 | TYPE_COUNT.., _) | (_, ..=-1) => return Err(Errno::EINVAL),
             (kind, protocol) => {
                 let what = format!("an Internet socket of type {kind} and protocol {protocol}");
-                self.gap(call.host, GapKind::Refused, what);
+                // Go asks for Multipath TCP whenever it listens.
+                let is_routine = protocol == libc::IPPROTO_MPTCP;
+                let refusal = if is_routine { Refusal::Routine } else { Refusal::Final };
+                self.note_refusal(call.host, refusal, what);
                 return Err(match kind {
                     libc::SOCK_STREAM | libc::SOCK_DGRAM => Errno::EPROTONOSUPPORT,
                     libc::SOCK_RAW => Errno::EPERM,
@@ -42,8 +46,7 @@ impl World {
             }
         };
         let opened = self.network.open(call.host, protocol, call.int(0) == libc::AF_INET6);
-        let id =
-            opened.inspect_err(|_| self.gap(call.host, GapKind::Inexact, "too many sockets"))?;
+        let id = opened.inspect_err(|_| self.shared_gap(call.host, "too many sockets"))?;
         let fd = self.open_socket(call, id, call.int(1) & DESCRIPTOR_FLAGS)?;
         Ok(Outcome::Return(fd.into()))
     }
@@ -99,7 +102,7 @@ impl World {
     fn note_unreachable(&mut self, call: &Call, to: SocketAddr, error: Errno) {
         if error == Errno::ENETUNREACH && self.network.host_at(call.host, to.ip()).is_none() {
             let what = format!("the address {}, which is outside the world", to.ip());
-            self.gap(call.host, GapKind::Refused, what);
+            self.note_refusal(call.host, Refusal::Passing, what);
         }
     }
 }

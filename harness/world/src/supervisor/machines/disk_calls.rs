@@ -9,12 +9,12 @@ use nix::errno::Errno;
 use tribunal_disk::Deferred;
 
 use super::Machine;
+use crate::HostId;
 use crate::ids::Time;
 use crate::protocol::COMMAND;
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, DONE, Handled, Outcome};
 use crate::supervisor::proc_files::path_at;
-use crate::{GapKind, HostId};
 
 /// Call that the kernel has finished, and the disk has not.
 pub(super) struct Unfinished {
@@ -123,7 +123,7 @@ impl World {
                 && let Some(inode) = machine.shared_memory.note_file(call.thread, result)
                 && world.machines.by_host.values().any(|it| it.shared_memory.has_file(inode))
             {
-                world.gap(call.host, GapKind::Inexact, "a file of another node in /dev/shm");
+                world.shared_gap(call.host, "a file of another node in /dev/shm");
             }
             Ok(Outcome::Return(result))
         })

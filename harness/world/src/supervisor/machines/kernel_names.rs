@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use crate::HostId;
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, Handled, Outcome};
-use crate::{GapKind, HostId};
 
 /// Largest number of keys, and of names of sockets.
 const NAMES_MAX: usize = 1 << 16;
@@ -47,7 +47,7 @@ impl World {
         let Some(address) = address.filter(|it| it.starts_with(&ABSTRACT)) else { return };
         let sockets = &mut self.machines.names.sockets;
         if sockets.get(&address).is_some_and(|owner| *owner != call.host) {
-            self.gap(call.host, GapKind::Inexact, "an abstract Unix socket of another node");
+            self.shared_gap(call.host, "an abstract Unix socket of another node");
         } else if call.number == libc::SYS_bind && sockets.len() < NAMES_MAX {
             sockets.insert(address, call.host);
         }

@@ -11,18 +11,20 @@ use crate::ids::{MICROSECOND, MILLISECOND, SECOND, Time};
 use crate::network::{Name, Protocol, Socket, SocketId};
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, Handled};
+use crate::supervisor::refusals::Refusal;
 
 const LINGER: Name = (SOL_SOCKET, libc::SO_LINGER);
 const SEND_TIMEOUT: Name = (SOL_SOCKET, libc::SO_SNDTIMEO);
 const RECEIVE_TIMEOUT: Name = (SOL_SOCKET, libc::SO_RCVTIMEO);
 const CONGESTION: Name = (SOL_TCP, libc::TCP_CONGESTION);
 
-/// Options that older kernels lack too, so that programs expect a refusal.
+/// Option for which gRPC asks on every connection.
+const ROUTINE: Name = (SOL_TCP, libc::TCP_INQ);
+/// Other options that older kernels lack too, so that programs expect a refusal.
 const OPTIONAL: &[Name] = &[
     (SOL_SOCKET, libc::SO_ZEROCOPY),
     (SOL_SOCKET, libc::SO_BUSY_POLL),
     (SOL_TCP, libc::TCP_FASTOPEN_CONNECT),
-    (SOL_TCP, libc::TCP_INQ),
     (SOL_TCP, libc::TCP_ULP),
     (SOL_UDP, libc::UDP_SEGMENT),
     (SOL_UDP, libc::UDP_GRO),
@@ -92,8 +94,12 @@ impl World {
     }
 
     fn lack_option(&mut self, call: &Call, name: Name) -> Errno {
-        let kind = if OPTIONAL.contains(&name) { GapKind::Refused } else { GapKind::Inexact };
-        self.gap(call.host, kind, format!("socket option {} of level {}", name.1, name.0));
+        let what = format!("socket option {} of level {}", name.1, name.0);
+        match name {
+            ROUTINE => self.note_refusal(call.host, Refusal::Routine, what),
+            _ if OPTIONAL.contains(&name) => self.note_refusal(call.host, Refusal::Final, what),
+            _ => self.gap(call.host, GapKind::Inexact, what),
+        }
         Errno::ENOPROTOOPT
     }
 }
