@@ -60,6 +60,11 @@ impl Servers {
         self.0.call(&["check", "latest"]).exits(exit);
         ended
     }
+
+    fn stored(&self) -> Value {
+        let path = self.0.store().join("latest/run.json");
+        serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
+    }
 }
 
 fn fault_of_n2(family: &str, kind: &Value) -> Value {
@@ -144,4 +149,29 @@ fn a_wipe_excuses_a_crash_until_the_node_has_served_again() {
         servers.judge(&after(3), &wipe(), 0);
         servers.judge(&after(30), &wipe(), 1);
     }
+}
+
+#[test]
+fn a_run_does_not_wait_for_a_node_that_has_crashed() {
+    let Some(servers) = Servers::new() else { return };
+    let script = "if start == 2: crash()\n";
+    let mut kill_of_all = kill();
+    kill_of_all[0]["targets"] = json!("all");
+    for faults in [kill(), kill_of_all] {
+        servers.run(script, &faults, "--recovery-limit 60s").exits(1);
+        let ended = servers.stored()["phases"].as_array().unwrap().last().unwrap()["ended"].clone();
+        assert!(ended.as_u64().unwrap() < 20_000_000_000, "{ended}");
+    }
+}
+
+#[test]
+fn a_slow_node_gets_its_time_beside_one_that_has_crashed() {
+    let Some(servers) = Servers::new() else { return };
+    let script =
+        at("n2", 5, "crash()") + "if node == 'n3' and 4 < age() < 25: time.sleep(25 - age())";
+    servers.run(&script, &[], "--recovery-limit 60s").exits(1);
+    let run = servers.stored();
+    let mut gates = run["gates"].as_array().unwrap().iter();
+    let gate = gates.find(|it| it["name"] == "every node ok after the last heal").unwrap();
+    assert_eq!(gate["figure"], "not n2");
 }

@@ -64,6 +64,8 @@ pub(super) struct Phases {
     /// Time of the second round of limited final reads, until that round is scheduled.
     second_reads: Option<Nanos>,
     pub(super) deadline: Nanos,
+    /// Time since which the recovery waits only for nodes that have ended for good.
+    pub(super) only_ended_since: Option<Nanos>,
     started: bool,
     /// Time for the set-up beyond that for one start.
     for_steps: Nanos,
@@ -89,6 +91,7 @@ impl Phases {
             probe_at: Nanos::ZERO,
             second_reads: None,
             deadline: Nanos::MAX,
+            only_ended_since: None,
             started: false,
             for_steps: Nanos::ZERO,
         }
@@ -356,6 +359,7 @@ impl Run {
         if missing.is_empty() && !self.silent_commands().is_empty() {
             missing.extend(self.phases.recovered.keys());
         }
+        self.stop_awaiting_ended(now, &missing);
         if missing.is_empty() || now >= self.phases.deadline {
             self.phases.enter(now, Phase::FinalReads);
             // A long run has used tens of thousands of keys.
@@ -393,7 +397,7 @@ impl Run {
 
     /// Performs the final read of every key, and repeats reads that do not end `ok`.
     fn read_finally(&mut self, now: Nanos, out: &mut Vec<Command>) {
-        if now >= self.phases.deadline {
+        if now >= self.phases.deadline || self.have_all_ended() {
             return self.finish(now, out);
         }
         if self.phases.unread.is_empty() && self.phases.reading.is_empty() {

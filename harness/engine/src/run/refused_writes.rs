@@ -48,8 +48,9 @@ impl Run {
     /// Continues the load until a write succeeds, for the recovery limit at most. Returns whether
     /// the run still waits.
     pub(super) fn await_write(&mut self, now: Nanos, out: &mut Vec<Command>) -> bool {
-        let is_needed =
-            self.has_foreign_nodes() && self.phases.writes.failures >= Some(FAILURES_MIN);
+        let is_needed = self.has_foreign_nodes()
+            && self.phases.writes.failures >= Some(FAILURES_MIN)
+            && !self.have_all_ended();
         let (writes, limit) = (&mut self.phases.writes, self.plan.recovery_limit);
         if !is_needed || self.interrupted || self.enough {
             writes.since = None;

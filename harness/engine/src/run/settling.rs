@@ -71,11 +71,13 @@ impl Run {
         }
     }
 
-    /// Ends the wait if the roles agree, at the recovery limit, or after an interrupt.
+    /// Ends the wait if the roles agree, at the recovery limit, after an interrupt, or if no node
+    /// is left.
     pub(super) fn settle(&mut self, now: Nanos, out: &mut Vec<Command>) {
         let disagreements = self.disagreements();
         let has_settled = disagreements.is_empty() && self.has_stable_roles();
-        if !has_settled && now < self.phases.deadline && !self.interrupted {
+        let may_wait = now < self.phases.deadline && !self.interrupted && !self.have_all_ended();
+        if !has_settled && may_wait {
             // Probes measure the time to recover. A rival's answer would show data that is doomed.
             let has_rivals = disagreements.iter().any(Disagreement::is_of_rivals);
             let nodes = self.silent_nodes().filter(|_| !has_rivals).collect();

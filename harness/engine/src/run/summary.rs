@@ -243,8 +243,7 @@ impl Run {
     }
 
     fn unserved(&self) -> Vec<NodeId> {
-        let is_healed =
-            healing_gate(self.faults.entries()).is_none_or(|it| it.passed == Some(true));
+        let is_healed = healing_gate(self.faults.entries()).is_none_or(|it| it.passed == Some(true));
         let was_waited_for = is_healed
             && self.phases.healed_at.is_some()
             && !self.interrupted
@@ -301,12 +300,20 @@ impl Run {
         hint: Option<&str>,
     ) -> Gate {
         let passed = passed && self.phases.healed_at.is_some();
-        match self.faults.disk_victims.first() {
-            Some(node) => {
+        let ended = self.silent_nodes().find(|node| self.has_ended(*node));
+        match (self.faults.disk_victims.first(), ended) {
+            (Some(node), _) => {
                 let advice = format!("{node} refuses its disk, which it may; raise --nodes");
                 Gate::new(kind, passed, figure, Remedy::Specific(advice))
             }
-            None => Gate::new(kind, passed, figure, Remedy::RaiseRecoveryLimit).with_hint(hint),
+            (None, Some(node)) => {
+                let advice =
+                    format!("{node} has crashed, so more time would not help; read its log");
+                Gate::new(kind, passed, figure, Remedy::Specific(advice))
+            }
+            (None, None) => {
+                Gate::new(kind, passed, figure, Remedy::RaiseRecoveryLimit).with_hint(hint)
+            }
         }
     }
 

@@ -44,8 +44,10 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
     }
     let failed = |kind| summary.gates.iter().find(|it| it.has_failed() && it.kind() == kind);
     let calls = record.history.calls();
+    let mut have_crashed = false;
     let (subject, lack) = if failed(GateKind::Recovery).is_some() {
         let nodes = stopped_serving(output, &calls, (first_fault, healed));
+        have_crashed = !nodes.is_empty() && nodes.iter().all(|node| has_crashed(output, *node));
         match nodes.iter().map(NodeId::to_string).reduce(|all, next| all + ", " + &next) {
             Some(names) => (names.clone(), format!("no operation on {names} ended ok")),
             None if record.test().own.commands => {
@@ -57,6 +59,9 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
         }
     } else if failed(GateKind::Writes).is_some() {
         (String::new(), "no write ended ok".to_owned())
+    } else if failed(GateKind::FinalReads).is_some() && have_all_crashed(output) {
+        have_crashed = true;
+        (String::new(), "no node was left for the final reads".to_owned())
     } else {
         // Roles alone prove nothing, because the number of leaders may vary by design.
         failed(GateKind::FinalReads)?;
@@ -64,13 +69,21 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
         let key = format!("key {}", record.history.values().show(read.key));
         (key.clone(), format!("no read of {key} ended ok"))
     };
+    // The run has not waited for such nodes, and a higher limit would not bring them back.
+    let (span, details) = match have_crashed {
+        true => ("after a crash".to_owned(), Vec::new()),
+        false => {
+            let advice = "if the system only needs more time, raise --recovery-limit";
+            (format!("for {limit} after the last heal"), vec![advice.to_owned()])
+        }
+    };
     Some(Finding {
         checker: RECOVERY.to_owned(),
         verdict: Verdict::Invalid,
         anomaly: PROGRESS.to_owned(),
         subject,
-        summary: format!("the system did not recover: for {limit} after the last heal, {lack}"),
-        details: vec!["if the system only needs more time, raise --recovery-limit".to_owned()],
+        summary: format!("the system did not recover: {span}, {lack}"),
+        details,
         at: Some(ended),
         misfit: None,
         witness: None,
@@ -112,6 +125,20 @@ fn last_state(output: &RunOutput, wanted: NodeId) -> Option<NodeState> {
         NodeEvent::State { node, state, .. } if *node == wanted => Some(*state),
         _ => None,
     })
+}
+
+/// Whether the node is down at the end, although nothing asked for that.
+fn has_crashed(output: &RunOutput, node: NodeId) -> bool {
+    let last_exit = output.summary.exits.iter().rfind(|exit| exit.node == node);
+    last_state(output, node) == Some(NodeState::Down) && last_exit.is_some_and(|exit| !exit.asked)
+}
+
+fn have_all_crashed(output: &RunOutput) -> bool {
+    let mut nodes = output.record.node_events.iter().filter_map(|event| match event {
+        NodeEvent::State { node, .. } => Some(*node),
+        NodeEvent::Note { .. } => None,
+    });
+    !output.summary.exits.is_empty() && nodes.all(|node| has_crashed(output, node))
 }
 
 fn is_unhealed(fault: &FaultRecord) -> bool {
