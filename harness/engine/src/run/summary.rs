@@ -15,7 +15,7 @@ use tribunal_history::{
 
 use super::Run;
 use fault_gates::healing_gate;
-use gate::{Gate, Remedy};
+use gate::{Gate, GateResult, Remedy, Waiver};
 
 /// Limit of recorded notes. Further notes are only counted.
 pub(super) const NOTES_MAX: u64 = 200_000;
@@ -243,7 +243,7 @@ impl Run {
     }
 
     fn unserved(&self) -> Vec<NodeId> {
-        let is_healed = healing_gate(self.faults.entries()).is_none_or(|it| it.passed == Some(true));
+        let is_healed = healing_gate(self.faults.entries()).is_none_or(|it| it.has_passed());
         let was_waited_for = is_healed
             && self.phases.healed_at.is_some()
             && !self.interrupted

@@ -68,11 +68,7 @@ impl Run {
             self.faults.entries[*at].name() == name && !self.faults.unsupported.contains_key(&it.id)
         });
         let (index, first) = usable.clone().next()?;
-        if self
-            .family_gates(Some(live), (family, name))
-            .iter()
-            .any(|gate| gate.passed == Some(false))
-        {
+        if self.family_gates(Some(live), (family, name)).iter().any(|gate| gate.has_failed()) {
             let nemesis = live.fitting.nemeses[index];
             let mut fault = nemesis.again(first, attempt as u32);
             if nemesis.has_fitted_length() && !live.fitting.has_fixed_lengths {
@@ -95,7 +91,7 @@ impl Run {
                 return Some(wanted);
             }
         }
-        let lacks_failover = self.failover_gate(live).is_some_and(|it| it.passed == Some(false));
+        let lacks_failover = self.failover_gate(live).is_some_and(|it| it.has_failed());
         let can_help = !live.pacer.gave_up_failover && !live.fitting.has_fixed_lengths;
         let aimed = |(index, _)| Some((index, self.against_leader(live, index)?));
         if lacks_failover && can_help { usable.find_map(aimed) } else { None }

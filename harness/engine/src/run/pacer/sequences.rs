@@ -13,12 +13,12 @@ impl Run {
     /// single faults must have passed the gates.
     pub(super) fn may_lead_sequence(&self, live: &Live, index: usize) -> bool {
         let has_evidence =
-            |name| self.family_gates(Some(live), name).iter().all(|gate| gate.passed == Some(true));
+            |name| self.family_gates(Some(live), name).iter().all(|gate| gate.has_passed());
         live.fitting.draws_sequences
             && self.is_for_sequences(live, index)
             && self.gates.lacking().is_none()
             && self.faults.names().into_iter().all(has_evidence)
-            && self.failover_gate(live).is_none_or(|gate| gate.passed == Some(true))
+            && self.failover_gate(live).is_none_or(|gate| gate.has_passed())
     }
 
     fn is_for_sequences(&self, live: &Live, index: usize) -> bool {

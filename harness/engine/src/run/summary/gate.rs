@@ -7,12 +7,34 @@ use tribunal_history::{Check, GateKind};
 /// Result of one gate.
 pub(in crate::run) struct Gate {
     pub(super) kind: GateKind,
-    /// `None` if the run gives no evidence either way.
-    pub(in crate::run) passed: Option<bool>,
+    pub(super) result: GateResult,
     pub(super) figure: String,
     pub(super) remedy: Remedy,
     /// Advice for a special case, which follows the remedy.
     pub(super) hint: Option<String>,
+}
+
+/// Judgement of a gate.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum GateResult {
+    Passed,
+    Failed,
+    /// The run lacks the evidence, and Tribunal guesses that the system cannot give it. Files and
+    /// batches count such a gate as passed.
+    Waived(Waiver),
+    /// The run gives no evidence either way.
+    Untested,
+}
+
+/// Guess about a system that waives a gate. `docs/design/guesses.md` lists the guesses.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Waiver {
+    /// The nodes never talk, so no fault of their links can have an effect.
+    IdleLinks,
+    /// The clients follow the leader, so none succeeds while it is cut off from them.
+    ClientsOnlyAtLeader,
+    /// No node takes over, so nothing succeeds while the leader is away.
+    NoFailover,
 }
 
 /// Advice for a failed gate.
@@ -32,7 +54,27 @@ pub(super) enum Remedy {
 
 impl Gate {
     pub(super) const fn new(kind: GateKind, passed: bool, figure: String, remedy: Remedy) -> Gate {
-        Gate { kind, passed: Some(passed), figure, remedy, hint: None }
+        let result = if passed { GateResult::Passed } else { GateResult::Failed };
+        Gate { kind, result, figure, remedy, hint: None }
+    }
+
+    /// Whether the gate has passed or is waived.
+    pub(in crate::run) const fn has_passed(&self) -> bool {
+        matches!(self.result, GateResult::Passed | GateResult::Waived(_))
+    }
+
+    pub(in crate::run) const fn has_failed(&self) -> bool {
+        matches!(self.result, GateResult::Failed)
+    }
+
+    /// Waives the gate, and adds the reason to its figure.
+    pub(super) fn waive(&mut self, waiver: Waiver) {
+        self.result = GateResult::Waived(waiver);
+        self.figure.push_str(match waiver {
+            Waiver::IdleLinks => "; no node ever sent to another",
+            Waiver::ClientsOnlyAtLeader => "; clients use only the leader",
+            Waiver::NoFailover => "; no node takes over",
+        });
     }
 
     pub(super) fn with_hint(self, hint: Option<&str>) -> Gate {
@@ -43,7 +85,8 @@ impl Gate {
     /// of time, and no flag changes a scripted load.
     pub(super) fn into_check(self, is_scripted: bool, obstacle: Option<&Check>) -> Check {
         use Remedy::{RaiseRateOrTimeLimit, RaiseTimeLimit, RaiseTimeLimitOrRate, Specific};
-        let lacks_cause = self.passed == Some(false) && !matches!(self.remedy, Specific(_));
+        let passed = (self.result != GateResult::Untested).then_some(self.has_passed());
+        let lacks_cause = self.has_failed() && !matches!(self.remedy, Specific(_));
         let needs_load =
             matches!(self.remedy, RaiseTimeLimit | RaiseTimeLimitOrRate | RaiseRateOrTimeLimit);
         let remedy = match (obstacle, self.hint) {
@@ -52,7 +95,7 @@ impl Gate {
             _ if is_scripted && needs_load => String::new(),
             _ => self.remedy.to_string(),
         };
-        Check { passed: self.passed, ..self.kind.check(false, self.figure, remedy) }
+        Check { passed, ..self.kind.check(false, self.figure, remedy) }
     }
 }
 

@@ -4,7 +4,7 @@ use tribunal_cluster::quantity;
 use tribunal_history::{Check, FaultFamily, GateKind, Nanos, with_thousands};
 use tribunal_systems::Failover;
 
-use super::{Gate, Remedy, fault_gates, health_row};
+use super::{Gate, GateResult, Remedy, Waiver, fault_gates, health_row};
 use crate::run::Run;
 use crate::run::faults::FaultEntry;
 use crate::run::fitting::{FAILOVER_MAX, Live};
@@ -50,8 +50,7 @@ impl Run {
             [effect]
                 if is_of_links && live.has_idle_links && installed.clone().any(|it| it.ok > 0) =>
             {
-                effect.passed = Some(true);
-                effect.figure.push_str("; no node ever sent to another");
+                effect.waive(Waiver::IdleLinks);
             }
             [effect]
                 if is_of_links
@@ -84,13 +83,13 @@ impl Run {
                     && met.clone().all(|it| cuts_leader(it) && it.ok == 0)
                     && installed.any(|it| !cuts_leader(it) && it.ok > 0);
                 if has_only_leader && invoked >= OPERATIONS_MIN {
-                    operations.passed = Some(true);
-                    operations.figure.push_str("; clients use only the leader");
+                    operations.waive(Waiver::ClientsOnlyAtLeader);
                 }
                 // No fault asked for service, so this run is no evidence for others of its batch.
-                if !met.clone().any(|it| it.record.survivable || it.aim.port.is_some() && it.ok > 0)
-                {
-                    operations.passed = operations.passed.filter(|passed| !passed);
+                let asks_for_service =
+                    |it: &FaultEntry| it.record.survivable || it.aim.port.is_some() && it.ok > 0;
+                if operations.has_passed() && !met.clone().any(asks_for_service) {
+                    operations.result = GateResult::Untested;
                 }
             }
             _ => {}
@@ -102,15 +101,14 @@ impl Run {
         let needs_one = live.fitting.nemeses.is_empty() || self.faults.has_test_commands;
         let least = if needs_one { 1 } else { OPERATIONS_MIN };
         if met == 0 && self.faults.has_test_commands {
-            gate.passed = Some(false);
+            gate.result = GateResult::Failed;
             gate.figure.push_str("; no command ran long enough under a fault");
             gate.remedy = Remedy::Specific("let the commands run longer, or faults earlier".into());
         } else if met < least {
-            gate.passed = Some(false);
+            gate.result = GateResult::Failed;
             gate.remedy = Remedy::Specific("raise --rate and --concurrency".into());
-        } else if gate.passed == Some(false) && self.has_no_failover(live) {
-            gate.passed = Some(true);
-            gate.figure.push_str("; no node takes over");
+        } else if gate.has_failed() && self.has_no_failover(live) {
+            gate.waive(Waiver::NoFailover);
         } else {
             gate.remedy = live.longer_faults();
             gate.hint = live.failover_hint().map(str::to_owned);
