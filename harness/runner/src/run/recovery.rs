@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::RunOutput;
+use tribunal_engine::{Incident, RunOutput};
 use tribunal_history::anomalies::PROGRESS;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
@@ -44,8 +44,10 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
     }
     let failed = |kind| summary.gates.iter().find(|it| it.has_failed() && it.kind() == kind);
     let calls = record.history.calls();
+    let mut have_crashed = false;
     let (subject, lack) = if failed(GateKind::Recovery).is_some() {
         let nodes = stopped_serving(output, &calls, (first_fault, healed));
+        have_crashed = !nodes.is_empty() && nodes.iter().all(|node| has_crashed(output, *node));
         match nodes.iter().map(NodeId::to_string).reduce(|all, next| all + ", " + &next) {
             Some(names) => (names.clone(), format!("no operation on {names} ended ok")),
             None if record.test().own.commands => {
@@ -57,6 +59,9 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
         }
     } else if failed(GateKind::Writes).is_some() {
         (String::new(), "no write ended ok".to_owned())
+    } else if failed(GateKind::FinalReads).is_some() && have_all_crashed(output) {
+        have_crashed = true;
+        (String::new(), "no node was left for the final reads".to_owned())
     } else {
         // Roles alone prove nothing, because the number of leaders may vary by design.
         failed(GateKind::FinalReads)?;
@@ -64,13 +69,21 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
         let key = format!("key {}", record.history.values().show(read.key));
         (key.clone(), format!("no read of {key} ended ok"))
     };
+    // The run has not waited for such nodes, and a higher limit would not bring them back.
+    let (span, details) = match have_crashed {
+        true => ("after a crash".to_owned(), Vec::new()),
+        false => {
+            let advice = "if the system only needs more time, raise --recovery-limit";
+            (format!("for {limit} after the last heal"), vec![advice.to_owned()])
+        }
+    };
     Some(Finding {
         checker: RECOVERY.to_owned(),
         verdict: Verdict::Invalid,
         anomaly: PROGRESS.to_owned(),
         subject,
-        summary: format!("the system did not recover: for {limit} after the last heal, {lack}"),
-        details: vec!["if the system only needs more time, raise --recovery-limit".to_owned()],
+        summary: format!("the system did not recover: {span}, {lack}"),
+        details,
         at: Some(ended),
         misfit: None,
         witness: None,
@@ -85,14 +98,15 @@ fn had_its_chance(output: &RunOutput) -> bool {
     let is_crash =
         |it: &FaultRecord| matches!(it.planned.family, FaultFamily::Kill | FaultFamily::Power);
     // A node may refuse a damaged disk, and the others may need it.
+    let is_lost_to_disk = |node: NodeId| match last_state(output, node) {
+        Some(NodeState::Running) => false,
+        Some(NodeState::Starting) => {
+            Incident::failed_start(node, Nanos::ZERO..=Nanos::MAX).follows_from_disk(&record.faults)
+        }
+        _ => Incident::crash(node, None).follows_from_disk(&record.faults),
+    };
     let took_a_node = |it: &FaultRecord| {
-        let has_stopped = |node: &NodeId| match last_state(output, *node) {
-            Some(NodeState::Running) => false,
-            // Reported errors are no reason for a start that never ends.
-            Some(NodeState::Starting) => it.damages_files_of(*node),
-            _ => it.harms_disk_of(*node),
-        };
-        targets(it).any(|node| has_stopped(&node)) || it.is_installed() && it.planned.is_departure()
+        targets(it).any(is_lost_to_disk) || it.is_installed() && it.planned.is_departure()
     };
     !summary.interrupted
         && summary.harness_error.is_none()
@@ -111,6 +125,20 @@ fn last_state(output: &RunOutput, wanted: NodeId) -> Option<NodeState> {
         NodeEvent::State { node, state, .. } if *node == wanted => Some(*state),
         _ => None,
     })
+}
+
+/// Whether the node is down at the end, although nothing asked for that.
+fn has_crashed(output: &RunOutput, node: NodeId) -> bool {
+    let last_exit = output.summary.exits.iter().rfind(|exit| exit.node == node);
+    last_state(output, node) == Some(NodeState::Down) && last_exit.is_some_and(|exit| !exit.asked)
+}
+
+fn have_all_crashed(output: &RunOutput) -> bool {
+    let mut nodes = output.record.node_events.iter().filter_map(|event| match event {
+        NodeEvent::State { node, .. } => Some(*node),
+        NodeEvent::Note { .. } => None,
+    });
+    !output.summary.exits.is_empty() && nodes.all(|node| has_crashed(output, node))
 }
 
 fn is_unhealed(fault: &FaultRecord) -> bool {
