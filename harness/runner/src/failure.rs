@@ -15,12 +15,14 @@ pub struct Failure {
     pub message: String,
     /// Advice for the user; may be empty.
     pub help: String,
+    /// Whether the problem is a nemesis that the system does not know.
+    pub(crate) is_unknown_nemesis: bool,
 }
 
 impl Failure {
     #[doc(hidden)]
     pub fn new(status: Status, message: impl Into<String>, help: impl Into<String>) -> Failure {
-        Failure { status, message: message.into(), help: help.into() }
+        Failure { status, message: message.into(), help: help.into(), is_unknown_nemesis: false }
     }
 }
 

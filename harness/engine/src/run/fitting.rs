@@ -42,6 +42,10 @@ pub struct Fitting {
     /// Whether the recovery and the final reads go on without nodes that have crashed.
     #[doc(hidden)]
     pub spares_crashed: bool,
+    /// Whether the nodes that serve answer the final reads, if others miss the recovery limit.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub spares_silent: bool,
     /// Inputs of the run besides its plan.
     pub test: TestFile,
     /// Patterns of files outside the data directory that the system calls no data.

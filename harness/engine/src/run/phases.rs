@@ -366,11 +366,17 @@ impl Run {
             if self.live.is_some() && missing.is_empty() {
                 let further = self.phases.unread.len().saturating_sub(FINAL_READS_IN_LIMIT);
                 self.phases.deadline = self.phases.deadline + FINAL_READ_TIME.times(further as u64);
+            } else if self.spares_silent() && !self.phases.recovered.is_empty() {
+                self.phases.deadline = now + self.plan.operation_timeout + self.plan.recovery_limit;
             }
             self.phases.probe_at = now;
             return;
         }
         self.probe_nodes(now, missing, out);
+    }
+
+    fn spares_silent(&self) -> bool {
+        self.live.as_ref().is_some_and(|live| live.fitting.spares_silent)
     }
 
     /// Reads from each of these nodes, if that is due.
@@ -412,6 +418,9 @@ impl Run {
         }
         let mut excluded = self.faults.departed();
         excluded.extend(NodeId::all(self.plan.nodes).filter(|node| self.refuses(*node)));
+        if self.spares_silent() {
+            excluded.extend(self.silent_nodes());
+        }
         while !self.phases.unread.is_empty()
             && let Some(thread) = self.threads.free(&excluded)
         {

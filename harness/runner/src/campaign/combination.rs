@@ -117,9 +117,10 @@ impl CampaignFile {
                 let words = words(&draft);
                 let (checked, nemesis) = (check(&words), draft.get(&rank("nemesis")).cloned());
                 match &checked {
-                    Err(failure) if failure.message.starts_with("unknown nemesis") => unknown.push(
-                        (nemesis, Failure::new(failure.status, &failure.message, &failure.help)),
-                    ),
+                    Err(failure) if failure.is_unknown_nemesis => unknown.push((
+                        nemesis,
+                        Failure::new(failure.status, &failure.message, &failure.help),
+                    )),
                     _ => known.push(nemesis),
                 }
                 match checked {

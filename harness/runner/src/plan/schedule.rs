@@ -230,6 +230,7 @@ fn refusal(error: AimError, names: &FaultNames) -> Failure {
             let own = names.own.iter().map(|fault| fault.name.as_str());
             let known: Vec<_> = own.chain(NEMESES.iter().map(|nemesis| nemesis.name)).collect();
             let mut failure = suggest::unknown("nemesis", &name, &known);
+            failure.is_unknown_nemesis = true;
             let has_names = names
                 .groups
                 .iter()

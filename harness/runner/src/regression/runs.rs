@@ -97,9 +97,9 @@ impl Series for Repetitions<'_> {
         }
         // The next hunt repeats a run that was cut short.
         if !self.stop.is_interrupted() {
-            let result = match done.result() {
-                result if result.is_stuck() => "no recovery",
-                result if result.has_only_known() => "no new violation",
+            let result = match summarize(&done.trial, &done.record) {
+                run if run.is_stuck => "no recovery",
+                run if run.is_known => "no new violation",
                 _ => "no violation",
             };
             context.say(format!("[{number:>3}/{}]  {result}", self.runs.needed.max(number)));

@@ -1,5 +1,7 @@
-//! Facts about the exit of a node, which its stored event and its finding have only as text.
+//! Facts about the exit of a node, which the released types have only as text.
 
+use tribunal_cluster::DISK_IS_FULL;
+use tribunal_engine::RunSummary;
 use tribunal_history::Finding;
 
 /// Text between the status of an exit and the last lines of the process.
@@ -33,6 +35,11 @@ impl<'a> ExitText<'a> {
     pub(crate) fn is_sudden(&self) -> bool {
         FAULT_STATUSES.iter().any(|it| self.status.ends_with(it))
     }
+}
+
+/// Whether a node has ended because the machine's disk was full.
+pub(crate) fn ended_on_full_disk(summary: &RunSummary) -> bool {
+    summary.harness_error.as_ref().is_some_and(|error| error.contains(DISK_IS_FULL))
 }
 
 /// The status and the line that the finding of one exit quotes.

@@ -149,7 +149,7 @@ fn conclusion(context: &Context, comparison: &Comparison) -> (Status, Option<Fai
         (Status::History, message, help)
     } else if comparison.is_same_program {
         let message = format!("{run} was not reproduced by the same program that made it");
-        let Failure { status, message, help } = context.not_repeated(message);
+        let Failure { status, message, help, .. } = context.not_repeated(message);
         (status, message, help)
     } else {
         let Comparison { made_by, this_is, .. } = comparison;

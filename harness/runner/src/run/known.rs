@@ -9,7 +9,7 @@ mod survivors;
 pub use add::{Addition, add_known};
 pub(crate) use comparison::Comparer;
 
-use tribunal_history::anomalies::UNASKED_EXIT;
+use tribunal_history::anomalies::{PROGRESS, UNASKED_EXIT};
 use tribunal_history::properties::NO_CRASH;
 use tribunal_history::{Check, GateKind, Trial};
 
@@ -36,11 +36,13 @@ pub(super) fn go_past_known(prepared: &mut PreparedTest) {
         return;
     }
     prepared.stop_on_violation = false;
+    let is_known = |anomaly: &str| {
+        prepared.context.known.of_system(&prepared.plan.system).any(|it| it.anomaly == anomaly)
+    };
     // Where crashes are allowed, only the missing recovery shows a node that stays down.
-    prepared.fitting.spares_crashed = prepared
-        .context
-        .known
-        .of_system(&prepared.plan.system)
-        .any(|it| it.anomaly == UNASKED_EXIT)
-        && !prepared.claim().rungs.iter().any(|level| level.permits(NO_CRASH, UNASKED_EXIT));
+    let may_crash = prepared.claim().rungs.iter().any(|it| it.permits(NO_CRASH, UNASKED_EXIT));
+    let spares_crashed = is_known(UNASKED_EXIT) && !may_crash;
+    // Otherwise a node that is known to stay silent would hide the losses of all others.
+    prepared.fitting.spares_silent = is_known(PROGRESS);
+    prepared.fitting.spares_crashed = spares_crashed;
 }

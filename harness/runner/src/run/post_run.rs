@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Budget;
-use tribunal_cluster::{ClusterError, DISK_IS_FULL};
+use tribunal_cluster::ClusterError;
 use tribunal_engine::{
     Evidence, Obligations, RunFolder, RunOutput, Stall, judge_run, timed_log_lines,
 };
@@ -23,6 +23,7 @@ use super::{FinishedRun, logs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::PreparedTest;
+use crate::released::exit_text::ended_on_full_disk;
 use crate::store::report_name;
 
 /// Time limit for all checkers together, and the time that each event adds to it.
@@ -42,8 +43,7 @@ pub(super) fn conclude(
 ) -> (Trial, Record) {
     // A node that ends on a full disk logs a fatal line first. So may the other nodes, which share
     // the disk, and none of them is at fault.
-    let error = run_output.summary.harness_error.as_deref().unwrap_or_default();
-    if !error.contains(DISK_IS_FULL) {
+    if !ended_on_full_disk(&run_output.summary) {
         run_output.record.log_matches =
             folder.fatal_lines(trial.fatal_texts.as_deref(), &run_output.record.faults);
     }

@@ -8,7 +8,7 @@ use tribunal_history::anomalies::PROGRESS;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
     Call, Check, Cost, FaultFamily, FaultRecord, Finding, GateKind, Injection, Nanos, NodeEvent,
-    NodeId, NodeState, Phase, Plan, Verdict,
+    NodeId, NodeState, Phase, Plan, Record, Verdict,
 };
 
 /// Shortest extended limit. A hasty `--recovery-limit` must not accuse a system.
@@ -94,11 +94,19 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
 /// Whether the run waited to the end, and left nothing in the way of a recovery.
 fn had_its_chance(output: &RunOutput) -> bool {
     let RunOutput { summary, record, .. } = output;
+    !summary.interrupted
+        && summary.harness_error.is_none()
+        && output.harness_errors.is_empty()
+        && could_recover(&summary.health, record)
+}
+
+/// Whether the cluster and the faults left the system all that it needs to recover.
+pub(super) fn could_recover(health: &[Check], record: &Record) -> bool {
     // A killed node that does not get ready again is the system's failure, not that of the heal.
     let is_crash =
         |it: &FaultRecord| matches!(it.planned.family, FaultFamily::Kill | FaultFamily::Power);
     // A node may refuse a damaged disk, and the others may need it.
-    let is_lost_to_disk = |node: NodeId| match last_state(output, node) {
+    let is_lost_to_disk = |node: NodeId| match last_state(record, node) {
         Some(NodeState::Running) => false,
         Some(NodeState::Starting) => {
             Incident::failed_start(node, Nanos::ZERO..=Nanos::MAX).follows_from_disk(&record.faults)
@@ -108,10 +116,7 @@ fn had_its_chance(output: &RunOutput) -> bool {
     let took_a_node = |it: &FaultRecord| {
         targets(it).any(is_lost_to_disk) || it.is_installed() && it.planned.is_departure()
     };
-    !summary.interrupted
-        && summary.harness_error.is_none()
-        && output.harness_errors.is_empty()
-        && !summary.health.iter().any(is_obstacle)
+    !health.iter().any(is_obstacle)
         && !record.faults.iter().any(|it| took_a_node(it) || is_unhealed(it) && !is_crash(it))
 }
 
@@ -120,8 +125,8 @@ pub(super) fn is_obstacle(row: &Check) -> bool {
     row.has_failed() && matches!(row.kind(), GateKind::TrafficCarried | GateKind::SendersKnown)
 }
 
-fn last_state(output: &RunOutput, wanted: NodeId) -> Option<NodeState> {
-    output.record.node_events.iter().rev().find_map(|event| match event {
+fn last_state(record: &Record, wanted: NodeId) -> Option<NodeState> {
+    record.node_events.iter().rev().find_map(|event| match event {
         NodeEvent::State { node, state, .. } if *node == wanted => Some(*state),
         _ => None,
     })
@@ -130,7 +135,8 @@ fn last_state(output: &RunOutput, wanted: NodeId) -> Option<NodeState> {
 /// Whether the node is down at the end, although nothing asked for that.
 fn has_crashed(output: &RunOutput, node: NodeId) -> bool {
     let last_exit = output.summary.exits.iter().rfind(|exit| exit.node == node);
-    last_state(output, node) == Some(NodeState::Down) && last_exit.is_some_and(|exit| !exit.asked)
+    last_state(&output.record, node) == Some(NodeState::Down)
+        && last_exit.is_some_and(|exit| !exit.asked)
 }
 
 fn have_all_crashed(output: &RunOutput) -> bool {
@@ -164,7 +170,8 @@ fn stopped_serving(
     let needs_each = after.is_empty() || serving(Nanos::ZERO..first_fault).len() > 1;
     let silent = output.summary.unserved.iter().copied().filter(|_| needs_each);
     let unready = output.record.faults.iter().filter(|it| is_unhealed(it)).flat_map(targets);
-    let unready = unready.filter(|node| last_state(output, *node) != Some(NodeState::Running));
+    let unready =
+        unready.filter(|node| last_state(&output.record, *node) != Some(NodeState::Running));
     silent.chain(unready).filter(|node| before.contains(node) && !after.contains(node)).collect()
 }
 

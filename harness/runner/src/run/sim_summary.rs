@@ -13,6 +13,7 @@ use tribunal_history::{
 use tribunal_reports::partition_totals;
 
 use super::known::unsearched;
+use super::recovery::could_recover;
 use super::{FailureKind, FinishedRun, JudgedRun, expected_failure_kinds, post_run, trial};
 use crate::plan::{PreparedTest, run_options};
 use crate::run::sim;
@@ -139,7 +140,7 @@ pub(crate) fn summarize(trial: &Trial, record: &Record) -> SimSummary {
     let result = RunResult::of(trial);
     let is_known = result.has_only_known();
     SimSummary {
-        is_stuck: result.is_stuck() && could_recover(trial, record),
+        is_stuck: result.is_stuck() && could_recover(&trial.health, record),
         is_known,
         unsearched: unsearched(trial).filter(|_| is_known).cloned(),
         sightings: Sighting::of_trial(trial).collect(),
@@ -162,17 +163,6 @@ pub(crate) fn summarize(trial: &Trial, record: &Record) -> SimSummary {
         lasted: Nanos::ZERO,
         shared_gates,
     }
-}
-
-/// Whether the cluster and the faults left the system all that it needs to recover.
-fn could_recover(trial: &Trial, record: &Record) -> bool {
-    let takes_a_node = |fault: &FaultRecord| {
-        let mut targets = fault.resolved.iter().flat_map(|it| &it.nodes);
-        fault.is_installed() && fault.planned.is_departure()
-            || targets.any(|node| fault.damages_files_of(*node))
-    };
-    !trial.health.iter().any(super::recovery::is_obstacle)
-        && !record.faults.iter().any(takes_a_node)
 }
 
 impl SimSummary {
