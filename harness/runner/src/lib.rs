@@ -21,28 +21,13 @@
 
 // A module imports only modules that come before it here. A test of the repository checks that.
 //
-// - basics: failure, text, passwords, suggest, input, observer, released, identity, export
-// - inputs: system, workload, settings, known, clusters, context, suggestions, environment
-// - one run: store, plan, check, run, parallel, doctor, evidence
-// - many runs: regression, shrink, batch, campaign, job, hunt, replay, archive
+// - basics: failure, text, passwords, spelling, input, observer, released
+// - floors: one_run, many_runs
 // - callers: test, unstable
 
-mod archive;
-mod batch;
-mod campaign;
-mod check;
-mod clusters;
-mod context;
-mod doctor;
-mod environment;
-mod evidence;
-mod export;
 mod failure;
-mod hunt;
-mod identity;
 mod input;
-mod job;
-mod known;
+mod many_runs;
 #[cfg(test)]
 mod mutation_tests;
 #[cfg(test)]
@@ -50,30 +35,21 @@ mod mutation_tests;
 #[path = "../../../fuzz/mutator.rs"]
 mod mutator;
 mod observer;
-mod parallel;
+mod one_run;
 mod passwords;
-mod plan;
-mod regression;
 mod released;
-mod replay;
-mod run;
-mod settings;
-mod shrink;
-mod store;
-mod suggest;
-mod suggestions;
-mod system;
+mod spelling;
 mod test;
 mod text;
 #[doc(hidden)]
 pub mod unstable;
-mod workload;
 
-pub use clusters::{ClusterKind, LiveParts};
 pub use failure::Failure;
 pub use observer::interrupts::Interrupt;
 pub use observer::{Activity, BatchPosition, Observer};
-pub use system::{Client, ClientError, Io, Node, Servers, SimulatedNodes};
+pub use one_run::clusters::{ClusterKind, LiveParts};
+pub use one_run::system::{Client, ClientError, Io, Node, Servers, SimulatedNodes};
+pub use one_run::workload::{Draw, OwnWorkload};
 pub use test::{ClusterChoice, Hunt, Run, Runs, SystemChoice, Test, WorkloadChoice};
 pub use tribunal_checkers::{Next, OwnModel};
 pub use tribunal_cluster::NodeContext;
@@ -83,5 +59,4 @@ pub use tribunal_history::{
 };
 pub use tribunal_systems::Remark;
 pub use tribunal_workloads::{Generator, GeneratorOptions};
-pub use workload::{Draw, OwnWorkload};
 pub use {tribunal_checkers as checkers, tribunal_cluster as cluster, tribunal_history as history};

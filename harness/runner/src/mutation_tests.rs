@@ -5,15 +5,15 @@ use std::sync::atomic::AtomicU32;
 
 use tribunal_history::{Bundle, Nanos, Plan, Promise, RunPlan, Status, TestFile};
 
-use crate::context::Context;
 use crate::failure::Failure;
-use crate::known::{KnownEntry, KnownFindings};
 use crate::mutator::{mutate, mutate_text};
-use crate::plan::{PreparedTest, prepare_from, spec};
-use crate::run::sim_summary;
-use crate::settings::Settings;
-use crate::settings::threshold::Threshold;
-use crate::store::stored::plan_of;
+use crate::one_run::context::Context;
+use crate::one_run::known::{KnownEntry, KnownFindings};
+use crate::one_run::plan::{PreparedTest, prepare_from, spec};
+use crate::one_run::run::sim_summary;
+use crate::one_run::settings::Settings;
+use crate::one_run::settings::threshold::Threshold;
+use crate::one_run::store::stored::plan_of;
 
 /// Shrunk simulation of the first release, whose plan has recorded operations.
 const SHRUNK: &str = "2026-12-19T22-22-56Z-4924388624298319837";
@@ -92,7 +92,7 @@ fn mutated_thresholds_are_parsed_as_they_are_printed() {
 
 #[test]
 fn mutated_sizes_are_parsed_as_they_are_printed() {
-    use crate::store::node_data::{exact_size, parse_size};
+    use crate::one_run::store::node_data::{exact_size, parse_size};
     mutate_text(&["500MiB", "2000 GB", "all", "0"], 1_000, |text| {
         let Some(bytes) = parse_size(text) else { return false };
         assert_eq!(parse_size(&exact_size(bytes)), Some(bytes));

@@ -16,18 +16,18 @@ use std::time::Duration;
 use humantime::format_duration;
 use tribunal_history::{Schedule, Status};
 
-use crate::batch::run_batch;
-use crate::clusters;
-use crate::context::Context;
 use crate::failure::{Failure, usage};
-use crate::known::KnownFindings;
+use crate::many_runs::batch::run_batch;
+use crate::many_runs::regression::{Retested, run_regression};
+use crate::many_runs::replay::{ReplaySettings, replay};
+use crate::many_runs::shrink::shrink;
 use crate::observer::Observer;
-use crate::plan::{PreparedTest, prepare};
-use crate::regression::{Retested, run_regression};
-use crate::replay::{ReplaySettings, replay};
-use crate::run::run;
-use crate::settings::Settings;
-use crate::shrink::shrink;
+use crate::one_run::clusters;
+use crate::one_run::context::Context;
+use crate::one_run::known::KnownFindings;
+use crate::one_run::plan::{PreparedTest, prepare};
+use crate::one_run::run::run;
+use crate::one_run::settings::Settings;
 
 /// A system, a workload, faults and a cluster, with the defaults of `tribunal run`. It reads no
 /// project file. A wrong setting is reported when the test runs.

@@ -22,6 +22,7 @@ mod from_compose;
 mod github;
 mod groups;
 mod hunt;
+mod identity;
 mod jepsen;
 mod job;
 mod kernel_oracle;

@@ -34,7 +34,7 @@ fn the_changed_files_choose_the_parts() {
         ("commit checkers/src/lib.rs", "", ""),
         ("commit Cargo.lock", "", "optimised packages"),
         ("commit scripts/release/wheel", "", "packages"),
-        ("commit harness/runner/src/clusters/ssh.rs", "", "rigs"),
+        ("commit harness/runner/src/one_run/clusters/ssh.rs", "", "rigs"),
         ("edit harness/remote/src/lib.rs", "HEAD", "rigs"),
         ("edit harness/remote/src/new.rs", "HEAD", "rigs"),
         ("git mv harness/remote/src/lib.rs moved.rs", "HEAD", "rigs"),

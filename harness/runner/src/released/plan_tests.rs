@@ -11,7 +11,7 @@ use tribunal_nemesis::{AimedSpec, NEMESES, validate};
 
 use super::hunt_steps;
 use super::schedule_file::WrittenSchedule;
-use crate::plan::regression_file::{Regression, text_of};
+use crate::one_run::plan::regression_file::{Regression, text_of};
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../fixtures");
 

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use tribunal_systems::System;
 
-use crate::clusters;
-use crate::clusters::ClusterKind;
-use crate::context::OwnParts;
 use crate::failure::{Failure, usage};
-use crate::system::{Servers, SimulatedNodes, SystemUnderTest};
-use crate::workload::OwnWorkload;
+use crate::one_run::clusters;
+use crate::one_run::clusters::ClusterKind;
+use crate::one_run::context::OwnParts;
+use crate::one_run::system::{Servers, SimulatedNodes, SystemUnderTest};
+use crate::one_run::workload::OwnWorkload;
 
 /// Largest number of characters of a name.
 const NAME_MAX: usize = 60;

@@ -10,7 +10,7 @@ use tribunal_reports::Style;
 
 use super::{Test, outside_runtime};
 use crate::failure::Failure;
-use crate::hunt::{EndedHunt, HuntSettings, hunt};
+use crate::many_runs::hunt::{EndedHunt, HuntSettings, hunt};
 
 /// Result of [`Test::hunt`]. It displays as the findings, each with its regression test.
 #[must_use = "a violation fails no test before `assert_valid` is called"]

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use tribunal_history::{Record, RunLine, Status, Trial, View};
 use tribunal_reports::{Style, batch_table, brief_terminal};
 
-use crate::batch::EndedBatch;
 use crate::failure::Failure;
-use crate::run::FinishedRun;
+use crate::many_runs::batch::EndedBatch;
+use crate::one_run::run::FinishedRun;
 use crate::text::without_controls;
 
 const PLAIN: Style = Style { color: false };

@@ -1,0 +1,218 @@
+//! Chooses the next runs of a hunt, and learns from those that have ended.
+//!
+//! A run is either new, or varies a kept run at the moment at which that reached something
+//! rare. The search sees only what any system shows, and never asks which bugs are planted.
+
+mod candidate;
+mod cores;
+mod election_lines;
+mod memory;
+mod menu;
+mod programs;
+mod reach;
+mod scope;
+mod sequences;
+mod sizes;
+mod storms;
+#[cfg(test)]
+mod tests;
+mod timing;
+mod variation;
+mod yields;
+
+pub(crate) use candidate::Candidate;
+pub(crate) use memory::Memory;
+pub(crate) use programs::StorageTurn;
+pub(crate) use reach::Reach;
+pub(crate) use scope::{Scope, Target};
+
+use std::collections::BTreeSet;
+
+use tribunal_history::{FaultProfile, Random, Seed, WorldTiming};
+
+use crate::failure::{Failure, usage};
+use crate::one_run::clusters::SIM;
+use crate::one_run::context::Context;
+use crate::one_run::plan::{PreparedTest, prepare, workload_names};
+use crate::one_run::settings::Settings;
+use menu::Menu;
+use sequences::Sequences;
+
+/// Number of simulations between two updates of the memory. It limits the useful threads.
+const SIMULATED_ROUND: u64 = 64;
+/// Largest number of draws for one run. A drawn value may contradict one that the user gave.
+const DRAWS_MAX: u32 = 50;
+
+/// State of a search.
+pub(crate) struct Search {
+    /// Settings that the user gave; they are never varied.
+    given: Settings,
+    /// The test with these settings and no faults.
+    usual: PreparedTest,
+    workloads: Vec<&'static str>,
+    menu: Menu,
+    /// Numbers of nodes with which the system is known to work.
+    sizes: BTreeSet<u16>,
+    seed: Seed,
+    memory: Memory,
+}
+
+impl Search {
+    /// Begins a search, or continues the one that left `memory`.
+    ///
+    /// # Errors
+    /// If `run` would refuse the settings.
+    pub(crate) fn new(
+        context: &Context,
+        settings: &Settings,
+        seed: Seed,
+        memory: Memory,
+    ) -> Result<Search, Failure> {
+        let given = Settings { seed: Some(0), ..settings.clone() };
+        let usual = prepare(&Settings { nemesis: Some("none".into()), ..given.clone() }, context)?;
+        let runs_already = usual.sites.selector.is_some()
+            || usual.system.programs().is_some_and(|it| it.existing().is_some());
+        if runs_already && settings.nemesis.is_none() {
+            let message = "these nodes run already, and a hunt may stop all of them at once";
+            return Err(usage(message, "name the faults that they may get with --nemesis"));
+        }
+        let workloads = match settings.workload {
+            Some(_) => vec![usual.workload.name],
+            None => workload_names(&*usual.system)?,
+        };
+        let menu = Menu::new(&given, &usual)?;
+        let sizes = sizes::stated(&usual);
+        Ok(Search { given, usual, workloads, menu, sizes, seed: seed.child("hunt"), memory })
+    }
+
+    pub(crate) const fn memory(&self) -> &Memory {
+        &self.memory
+    }
+
+    fn is_simulated(&self) -> bool {
+        self.usual.plan.cluster == SIM
+    }
+
+    const fn is_virtual(&self) -> bool {
+        self.usual.cluster.is_virtual()
+    }
+
+    /// Number of runs to propose before the search learns from them.
+    pub(crate) fn round_size(&self) -> u64 {
+        if self.usual.cluster.abilities().runs_in_parallel { SIMULATED_ROUND } else { 1 }
+    }
+
+    /// The run with this number. It depends only on the seed and the memory.
+    ///
+    /// # Errors
+    /// If no draw fits the user's settings.
+    pub(crate) fn propose(&self, number: u64) -> Result<(Candidate, PreparedTest), Failure> {
+        let mut random = self.seed.child_at("run", number).random();
+        let mut draw = || self.draw(number, &mut random);
+        let claimed = (0..DRAWS_MAX).find_map(|_| draw().ok().filter(|it| self.may_choose(&it.1)));
+        claimed.map_or_else(|| first_that_fits(draw), Ok)
+    }
+
+    /// Whether the claim covers the faults of a test, or the user has named them. Drawn faults can
+    /// exceed a limit of their level, and a violation there would fail a correct system.
+    fn may_choose(&self, test: &PreparedTest) -> bool {
+        let faults = FaultProfile::planned(&test.plan.schedule.faults);
+        self.given.nemesis.is_some() || test.claim().rung(&faults).is_some()
+    }
+
+    /// As [`Search::propose`], for a targeted run. These have numbers of their own.
+    pub(crate) fn propose_targeted(
+        &self,
+        number: u64,
+        target: &Target,
+    ) -> Result<(Candidate, PreparedTest), Failure> {
+        let mut random = self.seed.child_at("targeted run", number).random();
+        first_that_fits(|| {
+            let candidate = match self.usual.system.programs() {
+                Some(_) => programs::draw_targeted(self, target, &mut random)?,
+                None => cores::draw_targeted(self, target, &mut random)?,
+            };
+            self.prepared(&candidate).map(|test| (candidate, test))
+        })
+    }
+
+    /// As [`Search::propose`], for a storage run. These have numbers of their own.
+    pub(crate) fn propose_storage(
+        &self,
+        number: u64,
+        turn: StorageTurn,
+    ) -> Result<(Candidate, PreparedTest), Failure> {
+        let mut random = self.seed.child_at("storage run", number).random();
+        first_that_fits(|| {
+            let candidate = programs::draw_storage(self, turn, &mut random)?;
+            self.prepared(&candidate).map(|test| (candidate, test))
+        })
+    }
+
+    fn draw(&self, number: u64, random: &mut Random) -> Result<(Candidate, PreparedTest), Failure> {
+        let candidate = match self.usual.system.programs() {
+            Some(_) => {
+                programs::with_partial_faults(self, number, programs::draw(self, number, random)?)
+            }
+            None => cores::draw(self, random)?,
+        };
+        self.prepared(&candidate).map(|test| (candidate, test))
+    }
+
+    fn prepared(&self, candidate: &Candidate) -> Result<PreparedTest, Failure> {
+        let mut test = prepare(&candidate.settings(&self.given), &self.usual.context)?;
+        test.is_checked_briefly = test.cluster.abilities().has_virtual_time;
+        test.fitting.timeline = Some(std::sync::Arc::default());
+        let WorldTiming { branches, holds, equipment } = candidate.timing.clone();
+        let timing = &mut test.fitting.test.timing;
+        (timing.branches, timing.holds) = (branches, holds);
+        timing.equipment.extend(equipment);
+        Ok(test)
+    }
+
+    /// The test of a candidate without its faults.
+    fn without_faults(&self, candidate: &Candidate) -> Result<PreparedTest, Failure> {
+        let mut settings = candidate.settings_without_faults(&self.given);
+        // A strict claim would also cover faults that a program never meant to survive.
+        settings.strict_claim &= self.usual.system.programs().is_none();
+        prepare(&settings, &self.usual.context)
+    }
+
+    /// A variation of a kept run of this variant of the protocol; `None` if there is none.
+    fn vary(&self, variant: u32, random: &mut Random) -> Result<Option<Candidate>, Failure> {
+        let Some((kept, point)) = self.memory.choose(variant, random) else { return Ok(None) };
+        let mut candidate = Candidate { is_varied: true, ..kept.clone() };
+        let test = self.without_faults(&candidate)?;
+        let mut sequences = Sequences::new(self, &test, &candidate, random);
+        if !self.is_virtual() {
+            variation::vary(&mut candidate, point, &mut sequences);
+            return Ok(Some(candidate));
+        }
+        // A run whose nodes get other disks or clocks differs from its start.
+        let equipment =
+            |it: &Candidate| self.prepared(it).map(|it| it.fitting.test.timing.equipment);
+        candidate.timing.equipment = equipment(&candidate)?;
+        sequences.keep_repeatable();
+        let mut drawn = (0..DRAWS_MAX).map(|_| {
+            let mut varied = candidate.clone();
+            variation::vary_in_world(&mut varied, point, &mut sequences);
+            varied
+        });
+        Ok(drawn.find(|it| equipment(it).is_ok_and(|parts| parts == it.timing.equipment)))
+    }
+
+    /// Takes what a run has reached. Returns the number of new things.
+    pub(crate) fn learn(&mut self, candidate: Candidate, reach: Reach) -> usize {
+        self.memory.learn(candidate, reach)
+    }
+}
+
+/// The first of up to [`DRAWS_MAX`] draws that succeeds, or the last error.
+fn first_that_fits<T>(mut draw: impl FnMut() -> Result<T, Failure>) -> Result<T, Failure> {
+    (1..DRAWS_MAX).find_map(|_| draw().ok()).map_or_else(draw, Ok)
+}
+
+/// One of the choices, which are not empty.
+fn one_of<T: Copy>(random: &mut Random, choices: &[T]) -> T {
+    choices[random.below(choices.len() as u64) as usize]
+}

@@ -1,0 +1,156 @@
+//! Choices for unmodified programs in virtual worlds.
+//!
+//! A world pays for each operation and each start of a program, but little for time. So its runs
+//! have the styles of live runs with far fewer operations, and the simulator's storms.
+
+use tribunal_history::{Nanos, Random};
+
+use super::fault_pool::FaultPool;
+use super::styles::{
+    CRASHES, FAILOVERS, FITTED, Faults, MIXED, RACES, STALLS, STORM, Style, UNSEEN,
+};
+use super::times::Times;
+use super::{choose_workload, draw_options, level, nemeses_in_turn, nodes, shapes};
+use crate::failure::Failure;
+use crate::many_runs::hunt::search::candidate::{LOAD, STORM_LOAD};
+use crate::many_runs::hunt::search::menu::weighted;
+use crate::many_runs::hunt::search::sequences::Sequences;
+use crate::many_runs::hunt::search::{Candidate, Search, one_of, storms, timing};
+
+/// Kind of a new run.
+struct Load {
+    name: &'static str,
+    style: Style,
+    /// Number of operations of the smallest run.
+    operations: u64,
+    /// Length, in failovers.
+    paces: u64,
+    /// Share of the processor time.
+    share: u64,
+}
+
+const fn load(name: &'static str, style: Style, operations: u64, paces: u64, share: u64) -> Load {
+    Load { name, style, operations, paces, share }
+}
+
+/// The first runs have these loads in turn. Those that need known events come last.
+const LOADS: [Load; 8] = [
+    load("failovers", FAILOVERS, 400, 10, 2),
+    load("stalls", STALLS, 400, 15, 2),
+    load("races", RACES, 1_500, 0, 2),
+    load("unseen", UNSEEN, 600, 10, 2),
+    load("crashes", CRASHES, 400, 8, 2),
+    load("fitted", FITTED, 300, 0, 1),
+    load(STORM_LOAD, STORM, 250, 60, 12),
+    load("mixed", MIXED, 400, 15, 2),
+];
+/// Number of first runs with the usual workload.
+const USUAL_RUNS: u64 = 3;
+/// Factors for the operations of later runs. Some bugs need many requests in progress.
+const SIZES: [u64; 6] = [1, 1, 1, 2, 2, 6];
+/// Number of drawn settings among which their yields choose.
+const SETTINGS_DRAWN: usize = 3;
+/// Length of a load without faults. Its operations must overlap.
+const BURST: Nanos = Nanos::from_secs(1);
+/// Shortest load with faults.
+const LOAD_MIN: Nanos = Nanos::from_secs(15);
+/// Longest load of the first runs, in failovers.
+const FIRST_PACES_MAX: u64 = 20;
+/// Lowest rate. Sequences and gates wait for answers.
+const RATE_MIN: u64 = 5;
+/// Rates of targeted runs and of storage runs.
+pub(super) const TARGETED_RATE: u64 = 15;
+pub(super) const STORAGE_RATE: u64 = 15;
+
+pub(super) fn draw(
+    search: &Search,
+    number: u64,
+    random: &mut Random,
+) -> Result<Candidate, Failure> {
+    let (round, yields) = (number as usize / LOADS.len(), &search.memory.yields);
+    if round > 0
+        && random.chance(1, 4)
+        && let Some(varied) = search.vary(0, random)?
+    {
+        return Ok(varied);
+    }
+    let weight = |it: &Load| it.share * yields.speed(LOAD, it.name) * yields.judged(LOAD, it.name);
+    let drawn = weighted(random, &LOADS.each_ref().map(weight)).filter(|_| round > 0);
+    let row = drawn.unwrap_or(number as usize % LOADS.len());
+    let (load, times) = (&LOADS[row], search.memory.times.typical(search.usual.fitting.times));
+    let mut drawn: Vec<_> =
+        (0..SETTINGS_DRAWN).map(|_| settings(search, &load.style, round, &times, random)).collect();
+    let weights: Vec<u64> = drawn.iter().map(|it| yields.weight(it)).collect();
+    let mut candidate = drawn.swap_remove(weighted(random, &weights).unwrap_or(0));
+    candidate.set(LOAD, &load.name);
+    let test =
+        choose_workload(search, &mut candidate, number.saturating_sub(USUAL_RUNS - 1) as usize)?;
+    (candidate.pace, candidate.level) = (times.failover, level(search, &test, random));
+    let operations = load.operations * if round > 0 { one_of(random, &SIZES) } else { 1 };
+    let mut source = Sequences::new(search, &test, &candidate, random);
+    add_faults(search, &mut candidate, load, round, &mut source);
+    let length = if candidate.load > Nanos::ZERO { candidate.load } else { test.plan.time_limit };
+    candidate.set("rate", &(operations * 1_000 / length.as_millis().max(1)).max(RATE_MIN));
+    timing::add_holds(&mut candidate, times.set_up, &mut source);
+    Ok(candidate)
+}
+
+fn settings(
+    search: &Search,
+    style: &Style,
+    round: usize,
+    times: &Times,
+    random: &mut Random,
+) -> Candidate {
+    let mut candidate = Candidate::new(random);
+    if let Some(nodes) = nodes(search, style, round, random) {
+        candidate.set("nodes", &nodes);
+    }
+    style.clients.draw(&mut candidate, times, random);
+    if round == 0 || random.chance(2, 3) {
+        style.clients.make_few(&mut candidate, random);
+    }
+    draw_options(search, &mut candidate, random);
+    candidate
+}
+
+/// Also sets the length of the load, unless the run fits it to its faults.
+fn add_faults(
+    search: &Search,
+    candidate: &mut Candidate,
+    load: &Load,
+    round: usize,
+    source: &mut Sequences<'_>,
+) {
+    let (given, times) = (&search.given, search.memory.times.typical(search.usual.fitting.times));
+    let fixed = given.time_limit.as_ref().map(|_| source.test.plan.time_limit);
+    // The first runs are short, so that a hunt soon meets every load.
+    let paces = if round == 0 { load.paces.min(FIRST_PACES_MAX) } else { load.paces };
+    let length = times.failover.times(paces).max(LOAD_MIN).max(times.set_up.times(2));
+    let pool = FaultPool::new(source, given.nemesis.as_ref().is_some_and(|it| it != "all"));
+    let names = nemeses_in_turn(source, pool.is_given, round);
+    candidate.load = fixed.unwrap_or(length);
+    match load.style.faults {
+        Faults::None if given.nemesis.is_none() => {
+            candidate.load = fixed.unwrap_or(BURST);
+            return;
+        }
+        _ if pool.is_empty() => {}
+        // Storms choose targets, but named nemeses keep theirs.
+        Faults::Storms if source.has_given_aims => {
+            shapes::fill(candidate, &MIXED, &pool, times, source);
+        }
+        Faults::Storms => {
+            source.keep_repeatable();
+            if source.random.chance(3, 4) {
+                source.add_slow_network(candidate);
+            }
+            storms::fill(candidate, Nanos::ZERO, source);
+        }
+        _ => shapes::fill(candidate, &load.style, &pool, times, source),
+    }
+    if candidate.steps.is_empty() {
+        candidate.load = Nanos::ZERO;
+        candidate.set("nemesis", &names);
+    }
+}

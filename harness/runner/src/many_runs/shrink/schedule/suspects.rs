@@ -1,0 +1,39 @@
+//! Order in which faults are suspected. It only says what to try first; runs decide what stays.
+
+use std::cmp::Reverse;
+
+use tribunal_engine::hit_nodes;
+use tribunal_history::{FaultId, FaultRecord, Nanos};
+
+use super::edits::{BACKGROUND, end_of};
+use crate::many_runs::shrink::oracle::FailedRun;
+
+/// Distance of a fault that is in force. It is not zero, so that the accused node still counts.
+const DISTANCE_MIN: Nanos = Nanos::from_secs(1);
+/// Factor for the distance of a fault that spared the accused nodes.
+const SPARED_FACTOR: u64 = 4;
+
+/// Installed faults, the nearest to the violation first. Those that began after it come last.
+pub(super) fn nearest_first(failed: &FailedRun, nodes: u16) -> Vec<FaultId> {
+    let mut faults: Vec<_> = failed.faults.iter().collect();
+    faults.sort_by_cached_key(|fault| {
+        let (start, record) = fault;
+        let moments = failed.moments.iter().chain(&failed.at);
+        let nearest = moments.map(|moment| distance(fault, *moment)).min().unwrap_or_default();
+        let hit = record.resolved.as_ref().map(|it| hit_nodes(it, nodes)).unwrap_or_default();
+        let is_on_accused = hit.iter().any(|node| failed.accused.contains(node));
+        let factor = if is_on_accused { 1 } else { SPARED_FACTOR };
+        let is_late = failed.at.is_some_and(|at| at < *start);
+        (is_late, (nearest + DISTANCE_MIN).times(factor), Reverse(*start))
+    });
+    faults.into_iter().map(|(_, record)| record.planned.id).collect()
+}
+
+fn distance(fault: &(Nanos, FaultRecord), moment: Nanos) -> Nanos {
+    let (start, end) = (fault.0, end_of(fault));
+    // Everything happens during a long fault, so only its start and its heal say something.
+    if (start..end).contains(&moment) && end.since(start) >= BACKGROUND {
+        return moment.since(start).min(end.since(moment));
+    }
+    start.since(moment).max(moment.since(end))
+}

@@ -1,0 +1,84 @@
+//! Description of a run at its start.
+
+use tribunal_history::{Environment, RunState, Trial, Verdict};
+
+use crate::one_run::clusters;
+use crate::one_run::next_steps::{CHECK_AGAIN, rust_call, site_flags, store_flag, system_flag};
+use crate::one_run::plan::PreparedTest;
+use crate::one_run::settings::threshold::Threshold;
+
+/// Description of a run before its start.
+pub(super) fn begun(run_id: String, started: &str, prepared: &PreparedTest) -> Trial {
+    Trial {
+        schema_version: Trial::SCHEMA_VERSION,
+        fatal_texts: prepared.system.programs().map(|it| it.fatal_texts().to_vec()),
+        commands: commands(&run_id, prepared),
+        run_id,
+        state: RunState::Running,
+        started: started.to_owned(),
+        plan: prepared.plan.clone(),
+        settings: prepared.settings.clone(),
+        claim: prepared.claim(),
+        phases: Vec::new(),
+        gates: Vec::new(),
+        health: Vec::new(),
+        exits: Vec::new(),
+        findings: Vec::new(),
+        expected: Vec::new(),
+        thresholds: prepared.thresholds.iter().map(Threshold::pending).collect(),
+        removals: Vec::new(),
+        verdict: Verdict::Unknown,
+        harness_error: None,
+        logs: Vec::new(),
+        environment: Environment::default(),
+        timings: Vec::new(),
+    }
+}
+
+/// Suggested commands for the report, each with a label. They contain the program name that the
+/// user typed. The first command repeats the run.
+fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
+    let context = &prepared.context;
+    let (program, store) = (&context.command, store_flag(&context.store));
+    let system = system_flag(&prepared.settings);
+    let sites = site_flags(&prepared.settings);
+    let command = |label: &str, verb: &str, flags: &str| {
+        (label.to_owned(), format!("{program} {verb} {run_id}{flags}{store}"))
+    };
+    let often = "count how often real processes fail in this way";
+    let repeat = match prepared.plan.cluster.as_str() {
+        // The program does not have the caller's own parts.
+        _ if !context.own.is_empty() => {
+            vec![("repeat it, in Rust".into(), rust_call(&prepared.plan, run_id))]
+        }
+        clusters::SIM => vec![
+            command("repeat it, byte for byte", "replay", ""),
+            command("shrink it, if it failed", "shrink", ""),
+            command("repeat its plan", "run --plan", ""),
+            command(often, "replay", " --cluster process --times 20"),
+        ],
+        clusters::VIRTUAL => {
+            let has_messages = prepared.system.programs().is_some_and(|it| it.messages().is_some());
+            let live = if has_messages { clusters::PROCESS } else { clusters::NAMESPACE };
+            let look = if has_messages { "--calls n1" } else { "--until answer --debug" };
+            vec![
+                command("repeat it, byte for byte", "replay", &system),
+                command("look inside it", "replay", &format!(" {look}{system}")),
+                command("shrink it, if it failed", "shrink", &system),
+                command(often, "replay", &format!(" --cluster {live} --times 20{system}")),
+            ]
+        }
+        _ => vec![
+            command("repeat the plan", "run --plan", &format!("{system}{sites}")),
+            command(
+                "count how often it fails in this way",
+                "replay",
+                &format!(" --times 20{system}{sites}"),
+            ),
+            command("shrink it, if it failed", "shrink", &format!("{system}{sites}")),
+        ],
+    };
+    let programs = if prepared.test().own.is_empty() { "" } else { &system };
+    let others = [command(CHECK_AGAIN, "check", programs), command("show it as text", "show", "")];
+    repeat.into_iter().chain(others).collect()
+}
