@@ -6,6 +6,8 @@ import shutil
 import signal
 import subprocess
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from cells import Cell, Disturbance, Timing
@@ -60,18 +62,18 @@ def watch(child: subprocess.Popen[bytes], cell: Cell, record: Record) -> int | N
     return child.poll()
 
 
-def execute(program: Path, cell: Cell, folder: Path, seed: int, stretch: int = 1) -> Outcome:
-    command = [str(program), *prepare(cell, folder, seed, stretch)]
-    record = Record(folder / LOG)
+@contextmanager
+def started(command: list[str], folder: Path, name: str) -> Iterator[subprocess.Popen[bytes]]:
+    """Starts a command whose output goes to the file `name`, and ends it afterwards."""
     # The violations of these runs are no failures of the job that runs the matrix.
     env = {name: value for name, value in os.environ.items() if not name.startswith("GITHUB_")}
-    with (folder / f"{cell.command.value}.txt").open("w") as output:
+    with (folder / name).open("w") as output:
         print(shlex.join(command), file=output, flush=True)
         child = subprocess.Popen(
             command, cwd=folder, env=env, stdin=subprocess.DEVNULL, stdout=output, stderr=output
         )
     try:
-        code = watch(child, cell, record)
+        yield child
     finally:
         child.terminate()
         try:
@@ -79,6 +81,13 @@ def execute(program: Path, cell: Cell, folder: Path, seed: int, stretch: int = 1
         except subprocess.TimeoutExpired:
             child.kill()
             child.wait()
+
+
+def execute(program: Path, cell: Cell, folder: Path, seed: int, stretch: int = 1) -> Outcome:
+    command = [str(program), *prepare(cell, folder, seed, stretch)]
+    record = Record(folder / LOG)
+    with started(command, folder, f"{cell.command.value}.txt") as child:
+        code = watch(child, cell, record)
     record.update()
     return Outcome(code, record.runs)
 

@@ -14,11 +14,12 @@ RUNS_MAX = 3
 
 class Rule(Enum):
     MISSED = "a forbidden defect never ends with 0"
-    ACCUSED = "a server that keeps its claim never ends with 1"
+    ACCUSED = "a server without a new or forbidden defect never ends with 1"
     HIDDEN = "an added allowed defect never turns a failure into a pass"
+    SWAPPED = "shrinking ends with the defect that it began with"
     # Without the next two, a program that always says *unknown* would pass.
     EXCUSED = "a forbidden defect that no disturbance explains ends with 1"
-    DOUBTED = "an undisturbed server that keeps its claim ends with 0"
+    DOUBTED = "an undisturbed server without such a defect ends with 0"
     UNFINISHED = "a command ends in time, with 0, 1 or 2, after at most two repetitions"
     UNTESTED = "the servers confirm the defect and the disturbance"
 
@@ -28,6 +29,16 @@ class Outcome:
     # `None` if the command did not end in time.
     code: int | None
     runs: list[Run]
+
+
+@dataclass(frozen=True)
+class Row:
+    """A judged cell, as the report shows it."""
+
+    name: str
+    code: int | None
+    runs: int
+    broken: list[Rule]
 
 
 def is_confirmed(cell: Cell, runs: list[Run]) -> bool:
