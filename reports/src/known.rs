@@ -1,8 +1,8 @@
 //! Findings as new, known or no longer seen. The items serve the runner, and are no promise.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::Trial;
 use tribunal_history::known::{Sighting, is_worse_than_known};
+use tribunal_history::{Check, GateKind, RunResult, Trial};
 
 pub use crate::ci::junit::listing_junit;
 use crate::text::{clean, counted};
@@ -99,5 +99,13 @@ pub(crate) fn sentences(trial: &Trial) -> impl Iterator<Item = String> {
             Some(note) => format!("Known finding: {} ({}).", clean(&title, 400), clean(&note, 300)),
             None => format!("New finding: {}.", clean(&title, 400)),
         });
-    listed.chain(is_worse_than_known(trial).then(|| caution.to_owned()))
+    // Reports of a violation show no remedies, but here the gates decide about the exit code.
+    let has_only_known = RunResult::of(trial).has_only_known();
+    let obstacles = trial.gates.iter().filter(move |gate| {
+        has_only_known && gate.has_failed() && matches!(gate.kind(), GateKind::Other(_))
+    });
+    let obstacles = obstacles.map(|Check { name, figure, remedy, .. }| {
+        clean(&format!("The run fails the gate '{name}': {figure}; {remedy}."), 600)
+    });
+    listed.chain(is_worse_than_known(trial).then(|| caution.to_owned())).chain(obstacles)
 }

@@ -12,12 +12,12 @@ const SERVERS: &str = r#"
 name = "twins"
 nodes = { min = 2, max = 2, default = 2 }
 ports = { kv = 7000 }
-workloads = ["register", "rw-register"]
+workloads = ["register"]
 options = { bugs = "none" }
 times = { failover = "never" }
 not-data = ["*"]
 client = { port = "kv", program = "python3", args = ["-S", "{here}/client.py"] }
-claim = [{ promise = "strict-serializable", faults = ["kill"] }]
+claim = [{ promise = "linearizable", faults = ["kill"] }]
 
 [[process]]
 program = "python3"
@@ -46,7 +46,8 @@ violation = [1]
 
 struct Twins {
     tribunal: Tribunal,
-    system: PathBuf,
+    /// Folder of the test's files, for which a command has `HERE`.
+    here: PathBuf,
 }
 
 impl Twins {
@@ -55,28 +56,29 @@ impl Twins {
             return None;
         }
         let tribunal = Tribunal::new();
-        tribunal.file("server.py", include_str!("identity/server.py"));
-        tribunal.file("client.py", include_str!("identity/client.py"));
+        let here = tribunal.file("known", "").with_file_name("");
+        std::fs::create_dir(here.join("system")).unwrap();
+        tribunal.file("system/server.py", include_str!("identity/server.py"));
+        tribunal.file("system/client.py", include_str!("identity/client.py"));
         let kill = json!({
             "id": 1, "family": "kill", "kind": "kill", "targets": "all",
             "at": "600ms", "lasts": "100ms",
         });
-        tribunal.file(".kill", &json!({ "tribunal_schedule": 1, "faults": [kill] }).to_string());
-        tribunal.file(".known", "");
-        let system = tribunal.file("system.toml", system).with_file_name("");
-        Some(Twins { tribunal, system })
+        tribunal.file("kill", &json!({ "tribunal_schedule": 1, "faults": [kill] }).to_string());
+        tribunal.file("system/system.toml", system);
+        Some(Twins { tribunal, here })
     }
 
     fn call(&self, words: &str) -> Ended {
-        let words = format!("{words} --known-findings {}.known", self.system.display());
-        let words = words.replace("HERE", &self.system.to_string_lossy());
+        let words = format!("{words} --known-findings HERE/known");
+        let words = words.replace("HERE/", &self.here.to_string_lossy());
         self.tribunal.call(&words.split_whitespace().collect::<Vec<_>>())
     }
 
     /// Runs with these bugs, and kills both nodes once.
     fn run(&self, bugs: &str, flags: &str) -> Ended {
         self.call(&format!(
-            "run --system HERE --option bugs={bugs} --schedule HERE.kill --cluster virtual --seed 1 \
+            "run --system HERE/system --option bugs={bugs} --schedule HERE/kill --cluster virtual --seed 1 \
              --rate 30 --concurrency 2 --time-limit 1500ms --recovery-limit 2s {flags}"
         ))
     }
@@ -88,7 +90,7 @@ impl Twins {
 
     /// Replaces the known findings by one entry with these keys.
     fn state(&self, keys: &str) {
-        self.tribunal.file(".known", &format!("[[finding]]\nnote = 'n'\nsystem = 'twins'\n{keys}"));
+        self.tribunal.file("known", &format!("[[finding]]\nnote = 'n'\nsystem = 'twins'\n{keys}"));
     }
 
     fn latest(&self, name: &str) -> String {
@@ -105,16 +107,18 @@ fn a_known_crash_covers_no_crash_at_another_place() {
 }
 
 #[test]
-fn a_crash_without_a_stack_trace_is_too_vague_to_pass() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_crash_without_a_stack_trace_is_too_vague_to_pass() {
     let Some(twins) = Twins::of(SERVERS) else { return };
-    twins.know("segfault").complains("other bugs have the same signature");
+    twins.know("segfault").prints("other bugs have the same signature");
     twins.run("segfault", "").exits(2).prints("too vague");
     twins.call("known add --note planted --may-hide-others").exits(0);
     twins.run("segfault", "").exits(0);
 }
 
 #[test]
-fn an_entry_of_release_0_1_3_passes_unless_it_is_too_vague() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_an_entry_of_release_0_1_3_passes_unless_it_is_too_vague() {
     let Some(twins) = Twins::of(SERVERS) else { return };
     let crash = "property = 'no-crash'\nanomaly = 'unasked exit'\n";
     twins.state(&format!("{crash}message = 'pid # ended with exit status 1: OSError: torn'"));
@@ -126,7 +130,8 @@ fn an_entry_of_release_0_1_3_passes_unless_it_is_too_vague() {
 }
 
 #[test]
-fn a_node_that_is_known_to_stay_silent_hides_neither_an_outage_nor_a_loss() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_known_silent_node_leaves_the_final_reads_to_others() {
     let Some(twins) = Twins::of(SERVERS) else { return };
     twins.know("n2-refuses").prints("place = \"some nodes\"");
     twins.run("n2-refuses", "").exits(0).prints("Known finding");
@@ -135,9 +140,13 @@ fn a_node_that_is_known_to_stay_silent_hides_neither_an_outage_nor_a_loss() {
 }
 
 #[test]
-fn known_stale_transactions_cover_no_loss_at_the_end() {
-    let Some(twins) = Twins::of(SERVERS) else { return };
-    let flags = "--workload rw-register --option max-txn-length=1";
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_known_stale_transactions_cover_no_loss_at_the_end() {
+    let system = SERVERS.replace("register", "rw-register");
+    let Some(twins) = Twins::of(&system.replace("linearizable", "strict-serializable")) else {
+        return;
+    };
+    let flags = "--option max-txn-length=1";
     let run = |bugs| twins.run(bugs, flags);
     run("lags").exits(1);
     twins.call("known add --note planted").exits(0);
@@ -146,50 +155,58 @@ fn known_stale_transactions_cover_no_loss_at_the_end() {
 }
 
 #[test]
-fn shrinking_keeps_the_failing_test_of_a_command() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_shrinking_keeps_the_failing_test_of_a_command() {
     let Some(twins) = Twins::of(SUITE) else { return };
     let flags = "--cluster virtual --seed 1 --time-limit 2s --recovery-limit 1s";
-    twins.call(&format!("run --system HERE --schedule HERE.kill {flags}")).exits(1);
-    twins.call("shrink latest --system HERE --time-limit 3s --jobs 1").exits(0);
+    twins.call(&format!("run --system HERE/system --schedule HERE/kill {flags}")).exits(1);
+    twins.call("shrink latest --system HERE/system --time-limit 3s --jobs 1").exits(1);
     assert!(twins.latest("summary.md").contains("TestRestart"));
     let test: Value = serde_json::from_str(&twins.latest("regression.json")).unwrap();
     assert_eq!(test["signature"]["place"], "TestRestart");
 }
 
 #[test]
-fn a_hunt_has_one_finding_for_each_crash() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_hunt_has_one_finding_for_each_crash() {
     let Some(twins) = Twins::of(SERVERS) else { return };
     let hunt = twins.call(
-        "hunt --system HERE --option bugs=crash-in-metrics+n1-crashes --cluster virtual --seed 1 \
+        "hunt --system HERE/system --option bugs=crash-in-metrics+n1-crashes --cluster virtual --seed 1 \
          --workload register --time-limit 2s --runs 2 --keep-going --shrink-budget 0 --live-runs 0",
     );
     hunt.exits(1).prints("in metrics (server.py)").prints("in storage (server.py)");
 }
 
 #[test]
-fn runs_that_never_answer_their_final_reads_fail_a_regression_test_and_a_hunt() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_runs_without_a_recovery_fail_a_regression_test_and_a_hunt() {
     let Some(twins) = Twins::of(SERVERS) else { return };
-    twins.run("crash-in-metrics", "").exits(1);
-    twins.call("shrink latest --system HERE --time-limit 0s").exits(0);
-    twins.tribunal.file(".test", &twins.latest("regression.json"));
-    let test = |bugs| twins.call(&format!("run --plan HERE.test --system HERE --runs 3 {bugs}"));
+    // After a fault, the stuck node would be a violation itself.
+    let flags = "--system HERE/system --cluster virtual --seed 1 --nemesis none --time-limit 1s \
+                 --rate 30 --concurrency 2 --recovery-limit 1s";
+    twins.call(&format!("run {flags} --option bugs=crash-in-metrics")).exits(1);
+    twins.call("shrink latest --system HERE/system --time-limit 0s").exits(1);
+    twins.tribunal.file("test", &twins.latest("regression.json"));
+    let test =
+        |bugs| twins.call(&format!("run --plan HERE/test --system HERE/system --runs 3 {bugs}"));
     test("--option bugs=none").exits(0);
     test("--option bugs=crash-in-storage").exits(1).prints("that is another failure");
     test("--option bugs=sometimes-stuck").exits(2).prints("did not recover");
-    let hunt = "hunt --system HERE --cluster virtual --seed 1 --workload register --nemesis none \
-                --time-limit 1s --runs 8 --option bugs=sometimes-stuck";
-    twins.call(hunt).exits(2).prints("no recovery or no final reads");
+    twins
+        .call(&format!("hunt {flags} --runs 6 --option bugs=sometimes-stuck"))
+        .exits(2)
+        .prints("no recovery or no final reads");
 }
 
 #[test]
-#[ignore = "long test"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn long_test_shrinking_ends_within_its_margin() {
     let Some(twins) = Twins::of(SERVERS) else { return };
-    let run = "run --system HERE --option bugs=n2-refuses --schedule HERE.kill --cluster process \
+    let run = "run --system HERE/system --option bugs=n2-refuses --schedule HERE/kill --cluster process \
                --time-limit 2s --recovery-limit 20s";
     twins.call(run).exits(1);
     // One candidate waits for 20 s, and then for 40 s.
     let began = Instant::now();
-    twins.call("shrink latest --system HERE --time-limit 1s").exits(2);
+    twins.call("shrink latest --system HERE/system --time-limit 1s").exits(2);
     assert!(began.elapsed() < Duration::from_secs(45), "{:?}", began.elapsed());
 }

@@ -34,8 +34,20 @@ impl RunFolder {
     #[doc(hidden)]
     pub fn each_log_line(&self, nodes: u16, take: &mut dyn FnMut(NodeId, Option<Nanos>, &str)) {
         for (node, file) in logs(nodes) {
-            each_timed_line(&self.path().join(file), &mut |line, time| take(node, time, line));
+            self.each_line_of(&file, &mut |line, time| take(node, time, line));
         }
+    }
+
+    /// Paths of a node's logs in the folder, standard error first.
+    #[doc(hidden)]
+    pub fn log_files(node: NodeId) -> impl Iterator<Item = String> {
+        LOGS.iter().map(move |log| format!("nodes/{node}/{log}"))
+    }
+
+    /// Gives each line of one log, with its time if that is recorded.
+    #[doc(hidden)]
+    pub fn each_line_of(&self, file: &str, take: &mut dyn FnMut(&str, Option<Nanos>)) {
+        each_timed_line(&self.path().join(file), take);
     }
 
     /// Texts that indicate a crash in the logs of this run's nodes.
@@ -180,8 +192,7 @@ pub fn timed_log_lines(
 }
 
 fn logs(nodes: u16) -> impl Iterator<Item = (NodeId, String)> {
-    NodeId::all(nodes)
-        .flat_map(|node| LOGS.iter().map(move |log| (node, format!("nodes/{node}/{log}"))))
+    NodeId::all(nodes).flat_map(|node| RunFolder::log_files(node).map(move |file| (node, file)))
 }
 
 /// Gives each line of a log with the time at which it arrived, if that is recorded.

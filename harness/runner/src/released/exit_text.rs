@@ -47,13 +47,13 @@ pub(crate) fn status_and_line(exit: &Finding) -> &str {
     exit.summary.split_once(": ").map_or(&exit.summary, |it| it.1)
 }
 
-/// Whether a result of [`status_and_line`], or a status, says more than how the process ended.
-pub(crate) fn has_reason(text: &str) -> bool {
-    text.contains(": ")
+/// Whether a status says more than how the process ended.
+pub(crate) fn has_reason(status: &str) -> bool {
+    status.contains(": ")
 }
 
 /// Whether the line in a result of [`status_and_line`] is a part of this message.
 pub(crate) fn quotes(status_and_line: &str, message: &str) -> bool {
-    let line = status_and_line.split_once(": ").map(|it| it.1.trim_end_matches('…'));
-    line.is_some_and(|line| message.contains(line))
+    let Some((_, line)) = status_and_line.split_once(": ") else { return false };
+    message.contains(line.trim_start_matches("stdout: ").trim_end_matches('…'))
 }

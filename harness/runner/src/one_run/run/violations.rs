@@ -24,6 +24,8 @@ use crate::passwords::is_secret_name;
 /// Place of a missing recovery in which other nodes serve, or there are no others.
 const SOME_NODES: &str = "some nodes";
 const DETAILS_CHARS_MAX: usize = 400;
+/// Largest length of a place. It must fit into an entry beside a message.
+const PLACE_CHARS_MAX: usize = 200;
 
 /// One violation. A finding about crashes or about a command may stand for several.
 #[derive(Clone, Debug)]
@@ -154,6 +156,7 @@ impl JudgedRun<'_> {
             for text in [message, released_message, place].into_iter().flatten() {
                 *text = self.without_private_parts(text);
             }
+            signature.place = signature.place.as_deref().map(|it| clean(it, PLACE_CHARS_MAX));
         }
         if parts.is_empty() {
             parts.push(self.violation(finding.clone()));

@@ -178,8 +178,8 @@ impl Comparer<'_> {
         if violations.iter().any(|it| it.signature.anomaly == UNASKED_EXIT) {
             judge_by_survivors(trial, self.record);
         }
-        for seen in vague.iter().take(1) {
-            let figure = format!("the entry is too vague to tell {} from other bugs", title(seen));
+        if let Some(seen) = vague.first() {
+            let figure = format!("the entry is too vague for {}", title(seen));
             let remedy = match seen.place.is_some() || !seen.needs_place {
                 true => "renew it: remove the entry, and use `tribunal known add` on this run",
                 false => "let the node log a stack trace, or set may-hide-others = true in it",

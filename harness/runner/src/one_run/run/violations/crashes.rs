@@ -1,10 +1,11 @@
 //! Each crash of a run, with its message and its first own frame. The checker has one finding for
 //! all of them.
 
+use std::cmp::Reverse;
 use std::ops::RangeInclusive;
 
 use tribunal_checkers::{Budget, Checker, NoCrash};
-use tribunal_engine::set_expected_apart;
+use tribunal_engine::{RunFolder, set_expected_apart};
 use tribunal_history::known::Signature;
 use tribunal_history::{Finding, LogMatch, Nanos, NodeEvent, NodeId, NodeState, Record};
 
@@ -20,41 +21,32 @@ struct Exit<'a> {
     finding: Finding,
     node: NodeId,
     text: ExitText<'a>,
-    /// Whether the times of the node's lines are known.
-    has_log: bool,
-    output: Output,
+    /// Times of the lines that may be about it.
+    times: RangeInclusive<Nanos>,
 }
 
 struct FatalLine<'a> {
     found: &'a LogMatch,
     time: Option<Nanos>,
     message: String,
-    output: Output,
+    place: Option<String>,
 }
 
-/// Lines that a node logged around a crash.
-struct Output {
-    times: RangeInclusive<Nanos>,
-    has_lines: bool,
+/// Lines of one stream around an exit.
+#[derive(Default)]
+struct Stream {
     report: CrashReport,
+    /// Time of the last of these lines.
+    ended: Option<Nanos>,
+    /// Whether the stream has any line with a time.
+    has_times: bool,
 }
 
 /// The unasked exits, then the fatal lines, as far as the claim forbids them.
 pub(super) fn crashes(run: &JudgedRun<'_>) -> Vec<Violation> {
-    let JudgedRun { trial, record, folder } = run;
-    let mut exits: Vec<_> = record.node_events.iter().filter_map(|it| exit(it, record)).collect();
-    let mut lines: Vec<_> = record.log_matches.iter().map(|it| fatal_line(it, run)).collect();
-    if let Some(folder) = folder {
-        folder.each_log_line(trial.plan.nodes, &mut |node, time, text| {
-            let Some(time) = time else { return };
-            for exit in exits.iter_mut().filter(|it| it.node == node) {
-                exit.read(time, text);
-            }
-            for line in lines.iter_mut().filter(|it| it.found.node == node) {
-                line.read(time, text);
-            }
-        });
-    }
+    let JudgedRun { trial, record, folder } = *run;
+    let exits = record.node_events.iter().filter_map(|it| exit(it, record));
+    let lines: Vec<_> = record.log_matches.iter().map(|it| fatal_line(it, run)).collect();
     let is_planted = !trial.plan.bugs.is_empty();
     let forbidden = |finding: Finding| {
         let (mut forbidden, _) =
@@ -62,12 +54,12 @@ pub(super) fn crashes(run: &JudgedRun<'_>) -> Vec<Violation> {
         Some(run.violation(forbidden.pop()?))
     };
     let mut all = Vec::new();
-    for exit in &exits {
+    for exit in exits {
         let Some(mut crash) = forbidden(exit.finding.clone()) else { continue };
         let own = lines.iter().filter(|line| exit.is_announced_by(line));
         match own.max_by_key(|line| line.time) {
             Some(line) => line.describe(&mut crash.signature),
-            None => exit.describe(&mut crash.signature),
+            None => exit.describe(folder, &mut crash.signature),
         }
         all.push(crash);
     }
@@ -93,8 +85,7 @@ fn exit<'a>(event: &'a NodeEvent, record: &Record) -> Option<Exit<'a>> {
         finding: judged(&Record { node_events: vec![event.clone()], ..Record::default() }),
         node: *node,
         text: ExitText::of(detail),
-        has_log: false,
-        output: Output::around(*time, *node, record),
+        times: around(*time, *node, record),
     })
 }
 
@@ -104,77 +95,85 @@ fn fatal_line<'a>(found: &'a LogMatch, run: &JudgedRun<'_>) -> FatalLine<'a> {
     // Rust names the place of a panic in one line, and its reason in the next.
     let message =
         if text.ends_with(':') { format!("{text} {}", next.trim()) } else { text.to_owned() };
-    let output = Output::around(time.unwrap_or_default(), found.node, run.record);
-    FatalLine { found, time, message, output }
+    let mut report = CrashReport::default();
+    if let Some((folder, time)) = run.folder.zip(time) {
+        let times = around(time, found.node, run.record);
+        let mut number = 0;
+        folder.each_line_of(&found.file, &mut |line, time| {
+            number += 1;
+            let is_near = time.is_some_and(|it| times.contains(&it));
+            if number >= found.line && is_near && !report.is_complete() {
+                report.read(line);
+            }
+        });
+    }
+    FatalLine { found, time, message, place: report.place() }
 }
 
-impl Output {
-    /// Output of the process that the node had at this time.
-    fn around(time: Nanos, node: NodeId, record: &Record) -> Output {
-        let mut from = time.since(DYING_TIME);
-        let mut to = time + DYING_TIME;
-        for event in &record.node_events {
-            let NodeEvent::State { node: other, state, time: change, .. } = event else { continue };
-            match state {
-                _ if *other != node => {}
-                NodeState::Down if *change < time => from = from.max(*change),
-                NodeState::Starting if *change > time => to = to.min(*change),
-                _ => {}
-            }
+/// Times around this one in which the node had the same process.
+fn around(time: Nanos, node: NodeId, record: &Record) -> RangeInclusive<Nanos> {
+    let mut from = time.since(DYING_TIME);
+    let mut to = time + DYING_TIME;
+    for event in &record.node_events {
+        let NodeEvent::State { node: other, state, time: change, .. } = event else { continue };
+        match state {
+            _ if *other != node => {}
+            NodeState::Down if *change < time => from = from.max(*change),
+            NodeState::Starting if *change > time => to = to.min(*change),
+            _ => {}
         }
-        Output { times: from..=to, has_lines: false, report: CrashReport::default() }
     }
-
-    fn read(&mut self, text: &str) {
-        self.has_lines = true;
-        self.report.read(text);
-    }
+    from..=to
 }
 
 impl Exit<'_> {
-    fn read(&mut self, time: Nanos, text: &str) {
-        self.has_log = true;
-        if self.output.times.contains(&time) {
-            self.output.read(text);
-        }
-    }
-
     fn is_announced_by(&self, line: &FatalLine<'_>) -> bool {
-        line.found.node == self.node && line.time.is_some_and(|it| self.output.times.contains(&it))
+        line.found.node == self.node && line.time.is_some_and(|it| self.times.contains(&it))
     }
 
-    fn describe(&self, signature: &mut Signature) {
-        let of_event = CrashReport::of(self.text.last_lines.lines());
-        let report = if self.has_log { &self.output.report } else { &of_event };
-        let last_words = status_and_line(&self.finding);
-        // A line from long ago, or from before a segmentation fault, is about something else.
-        let has_said_why = (self.output.has_lines || !self.has_log) && !self.text.is_sudden();
-        let message = match report.headline() {
-            Some(headline) => headline,
-            None if has_said_why => last_words,
-            None => self.text.status,
+    fn stream(&self, folder: &RunFolder, file: &str) -> Stream {
+        let mut stream = Stream::default();
+        folder.each_line_of(file, &mut |line, time| {
+            stream.has_times |= time.is_some();
+            if time.is_some_and(|it| self.times.contains(&it)) {
+                stream.report.read(line);
+                stream.ended = time;
+            }
+        });
+        stream
+    }
+
+    /// The stream that tells most about the exit; `None` if the logs have no times.
+    fn best_stream(&self, folder: &RunFolder) -> Option<Stream> {
+        let streams = RunFolder::log_files(self.node).map(|file| self.stream(folder, &file));
+        let worth = |Stream { report, ended, .. }: &Stream| {
+            (report.message().is_some(), !report.ends_routinely() && ended.is_some(), *ended)
         };
-        signature.needs_place =
-            is_common(message) || report.headline().is_none() && !has_reason(message);
-        signature.released_message = (message != last_words).then(|| last_words.to_owned());
-        signature.message = Some(message.to_owned());
-        signature.place = report.frame().map(str::to_owned);
+        // Of equal streams, standard error comes first.
+        streams.filter(|it| it.has_times).min_by_key(|it| Reverse(worth(it)))
+    }
+
+    fn describe(&self, folder: Option<&RunFolder>, signature: &mut Signature) {
+        let report = match folder.and_then(|it| self.best_stream(it)) {
+            Some(stream) => stream.report,
+            None => CrashReport::of(self.text.last_lines.lines()),
+        };
+        let status = self.text.status;
+        // A line from before a segmentation fault is about something else.
+        let reason =
+            report.last_line().filter(|_| !self.text.is_sudden() && !report.ends_routinely());
+        let words = report.message().or_else(|| reason.map(|line| format!("{status}: {line}")));
+        signature.needs_place = words.as_deref().map_or(!has_reason(status), is_common);
+        signature.message = words.or_else(|| Some(status.to_owned()));
+        signature.released_message = Some(status_and_line(&self.finding).to_owned());
+        signature.place = report.place();
     }
 }
 
 impl FatalLine<'_> {
-    /// Reads from the fatal line to the first own frame after it.
-    fn read(&mut self, time: Nanos, text: &str) {
-        let is_own = Some(time) == self.time && self.found.text.starts_with(text.trim_end());
-        let is_inside = self.output.has_lines && self.output.times.contains(&time);
-        if (is_own || is_inside) && !self.output.report.is_complete() {
-            self.output.read(text);
-        }
-    }
-
     fn describe(&self, signature: &mut Signature) {
         signature.needs_place = is_common(&self.message);
         signature.message = Some(self.message.clone());
-        signature.place = self.output.report.frame().map(str::to_owned);
+        signature.place.clone_from(&self.place);
     }
 }

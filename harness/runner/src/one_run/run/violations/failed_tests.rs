@@ -50,7 +50,7 @@ fn failures_in(lines: &[String]) -> Vec<(Option<String>, Option<String>)> {
     }
     let report = CrashReport::of(lines.iter().map(String::as_str));
     let last = lines.iter().map(|line| line.trim()).rfind(|it| it.contains(char::is_alphabetic));
-    vec![(report.headline().or(last).map(str::to_owned), report.frame().map(str::to_owned))]
+    vec![(report.message().or(last.map(str::to_owned)), report.place())]
 }
 
 fn test_name(line: &str) -> Option<String> {

@@ -16,8 +16,11 @@ const REPORTING: [&str; 9] = [
     "sigsegv",
     "signalhandler",
 ];
+/// Whole names of such functions.
+const HELPERS: [&str; 8] =
+    ["check", "require", "verify", "ensure", "must", "fail", "die", "invariant"];
 /// Starts of the names of functions that belong to a runtime or to a logger.
-const FOREIGN_STARTS: [&str; 22] = [
+const FOREIGN_STARTS: [&str; 23] = [
     "runtime.",
     "runtime/",
     "internal/",
@@ -40,6 +43,7 @@ const FOREIGN_STARTS: [&str; 22] = [
     "jdk.",
     "scala.",
     "kotlin.",
+    "com.google.common.",
 ];
 /// Parts of the paths of a runtime's files.
 const FOREIGN_PATHS: [&str; 6] =
@@ -77,7 +81,10 @@ impl Frame {
             None => of_glibc(text).or_else(|| of_redis(text))?,
         };
         let lowercase = name.to_lowercase();
+        // Python has its file after the function.
+        let function = lowercase.split(' ').next().and_then(|it| it.rsplit(['.', ':']).next());
         let is_own = !name.is_empty()
+            && !function.is_some_and(|it| HELPERS.contains(&it))
             && !REPORTING.iter().any(|word| lowercase.contains(word))
             && !FOREIGN_STARTS.iter().any(|start| name.starts_with(start))
             && !FOREIGN_PATHS.iter().any(|path| text.contains(path));

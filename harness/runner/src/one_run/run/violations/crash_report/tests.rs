@@ -2,7 +2,7 @@ use super::*;
 
 fn read(text: &str) -> (Option<String>, Option<String>) {
     let report = CrashReport::of(text.lines());
-    (report.headline, report.frame)
+    (report.message(), report.place())
 }
 
 #[track_caller]
@@ -68,14 +68,84 @@ Caused by: java.io.EOFException
 exiting with code 1";
 
 #[test]
-fn an_exception_of_java_has_its_root_cause() {
-    assert_reads(JAVA, "Caused by: java.io.EOFException", Some("app.Log.read"));
+fn an_exception_of_java_has_its_cause_and_the_farewell() {
+    let message = "java.lang.RuntimeException: no database / Caused by: java.io.EOFException / \
+                   exiting with code 1";
+    assert_reads(JAVA, message, Some("app.Server.start / app.Log.read"));
 }
 
 #[test]
 fn an_exception_that_the_program_survived_is_no_crash() {
-    assert_eq!(read(&format!("{PYTHON}\nthe log is corrupt")), (None, None));
-    assert_eq!(read(&format!("{JAVA}\nserving\nserving\nthe log is corrupt")), (None, None));
+    for exception in [PYTHON, JAVA] {
+        assert_eq!(
+            read(&format!(
+                "{exception}
+a
+b
+c
+the log is corrupt"
+            )),
+            (None, None)
+        );
+    }
+}
+
+#[test]
+fn a_chain_of_errors_keeps_its_first() {
+    let outer = r#"Traceback (most recent call last):
+  File "/app/server.py", line 20, in main
+  File "/app/server.py", line 2, in check
+OSError: worker failed"#;
+    let chain = format!(
+        "{PYTHON}
+
+The above exception was the direct cause of this:
+
+{outer}"
+    );
+    let place = "load (server.py) / main (server.py)";
+    assert_reads(&chain, "ValueError: no value / OSError: worker failed", Some(place));
+
+    let nested = |text: &str| {
+        text.lines()
+            .map(|it| {
+                format!(
+                    "    | {it}
+"
+                )
+            })
+            .collect::<String>()
+    };
+    let group = format!(
+        "{}    +---- 1 ----
+{}    +----",
+        nested(outer),
+        nested(PYTHON)
+    );
+    let place = "main (server.py) / load (server.py)";
+    assert_reads(&group, "OSError: worker failed / ValueError: no value", Some(place));
+
+    let panics = "thread 'a' panicked at a.rs:1:
+torn
+thread 'b' panicked at b.rs:2:
+poisoned";
+    let both = "thread 'a' panicked at a.rs:1: torn / thread 'b' panicked at b.rs:2: poisoned";
+    assert_reads(panics, both, None);
+
+    let caused = "Error: failed
+    at main (/a.js:1:1) {
+  [cause]: Error: torn
+      at \
+                  read (/a.js:2:1)
+}";
+    assert_reads(caused, "Error: failed / Error: torn", Some("main / read"));
+}
+
+#[test]
+fn last_words_are_neither_fillers_nor_routine() {
+    let thrown = CrashReport::of(["^", "torn", "(Use `node --trace-uncaught`)", "Node.js v20"]);
+    assert_eq!((thrown.last_line(), thrown.ends_routinely()), (Some("torn"), false));
+    assert!(CrashReport::of(["served 1", "synced", "served 2"]).ends_routinely());
 }
 
 #[test]
