@@ -299,11 +299,13 @@ jobs:
   verdicts:
     name: the matrix of verdicts
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      # Ubuntu forbids user namespaces, in which the virtual cells run.
+      - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: exec scripts/nightly/run --matrix --night "$NIGHT"
       - uses: actions/upload-artifact@v7
         if: ${{ failure() }}

@@ -67,6 +67,10 @@ pub struct Gap {
     pub last: Nanos,
     /// Whether it concerns something that all hosts share, such as `/tmp`.
     pub is_shared: bool,
+    /// Whether it is a refusal that common runtimes get at every start, and do without.
+    pub is_routine: bool,
+    /// Whether it is the failure of a process soon after a refusal.
+    pub is_failure: bool,
 }
 
 /// Consequence of a [`Gap`].

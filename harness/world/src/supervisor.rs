@@ -156,7 +156,17 @@ impl World {
 
     fn new_gap(&self, host: HostId, kind: GapKind, what: impl Into<String>) -> Gap {
         let now = self.origin.history_time(self.now);
-        Gap { host, kind, what: what.into(), count: 1, first: now, last: now, is_shared: false }
+        Gap {
+            host,
+            kind,
+            what: what.into(),
+            count: 1,
+            first: now,
+            last: now,
+            is_shared: false,
+            is_routine: false,
+            is_failure: false,
+        }
     }
 
     fn add_gap(&mut self, mut new: Gap) {
@@ -171,6 +181,8 @@ impl World {
         gap.first = gap.first.min(new.first);
         gap.last = new.last;
         gap.is_shared |= new.is_shared;
+        gap.is_routine &= new.is_routine;
+        gap.is_failure |= new.is_failure;
     }
 
     /// Gives up after the current turn.

@@ -125,6 +125,14 @@ fn a_refusal_that_the_program_has_survived_excuses_nothing() {
 }
 
 #[test]
+fn a_first_refusal_excuses_a_fatal_line_that_follows_at_once() {
+    let Some(servers) = Servers::new() else { return };
+    let refusal = at("n1", 5, "ask_for_ring()");
+    servers.judge(&(refusal.clone() + &at("n1", 5, LOG)), &[], 2).prints("a fatal line soon after");
+    servers.judge(&(refusal + &at("n1", 35, LOG)), &[], 1);
+}
+
+#[test]
 fn a_program_may_give_up_after_many_tries_of_an_outside_address() {
     let Some(servers) = Servers::new() else { return };
     // The world answers for this address of the documentation's range; no packet leaves it.

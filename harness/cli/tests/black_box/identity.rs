@@ -168,6 +168,17 @@ fn slow_test_shrinking_keeps_the_failing_test_of_a_command() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_command_that_the_world_refuses_accuses_nobody() {
+    let (servers, _) = SUITE.split_once("run = ").unwrap();
+    let asks_for_ring = "import ctypes; exit(ctypes.CDLL(None).syscall(425, 8, 0) < 0)";
+    let run = format!("run = ['python3', '-S', '-c', '{asks_for_ring}']\nviolation = [1]");
+    let Some(twins) = Twins::of(&format!("{servers}{run}")) else { return };
+    let flags = "--cluster virtual --nemesis none --time-limit 300ms --recovery-limit 1s";
+    twins.call(&format!("run --system HERE/system {flags}")).exits(2).prints("failed soon after");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn slow_test_a_hunt_has_one_finding_for_each_crash() {
     let Some(twins) = Twins::of(SERVERS) else { return };
     let hunt = twins.call(
@@ -175,6 +186,22 @@ fn slow_test_a_hunt_has_one_finding_for_each_crash() {
          --workload register --time-limit 2s --runs 2 --keep-going --shrink-budget 0 --live-runs 0",
     );
     hunt.exits(1).prints("in metrics (server.py)").prints("in storage (server.py)");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_another_failure_of_a_test_is_a_new_finding() {
+    let Some(twins) = Twins::of(SERVERS) else { return };
+    let hunt = |bug: &str| {
+        let system = SERVERS.replace("{option.bugs}", bug);
+        twins.tribunal.file("system/system.toml", &system);
+        let flags = "--nemesis none --time-limit 1s --runs 1 --shrink-budget 0 --live-runs 0";
+        twins.call(&format!("hunt --system HERE/system --cluster virtual {flags}")).exits(1)
+    };
+    hunt("crash-in-metrics");
+    hunt("crash-in-metrics").prints("failed again");
+    let changed = hunt("crash-in-storage").prints("undecided: no-crash").prints("found in run 1");
+    assert!(!changed.stdout.contains("failed again"), "{}", changed.stdout);
 }
 
 #[test]

@@ -259,14 +259,15 @@ fn an_interrupted_replay_prints_its_results_so_far() {
     let tribunal = Tribunal::new();
     let long = ["run", "--cluster", "sim", "--nodes", "3", "--nemesis", "kill", "--seed", "7"];
     tribunal.call(&[&long[..], &["--time-limit", "60s"]].concat()).exits(0);
-    let first = file(&tribunal, "");
+    let first = tribunal.store().join("latest").canonicalize().unwrap();
     let mut command = tribunal.command(&["replay", "--cluster", "process"]);
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
-    let events = || {
-        let history = std::fs::read_to_string(file(&tribunal, "history.jsonl"));
-        history.map_or(0, |text| text.lines().count())
+    let has_load = |run: std::fs::DirEntry| {
+        let history = std::fs::read_to_string(run.path().join("history.jsonl"));
+        !first.ends_with(run.file_name()) && history.is_ok_and(|text| text.lines().count() > 100)
     };
-    wait_until("the load has started", || file(&tribunal, "") != first && events() > 100);
+    let runs = || std::fs::read_dir(tribunal.store().join("runs")).unwrap().flatten();
+    wait_until("the load has started", || runs().any(has_load));
     kill(Pid::from_raw(child.id() as i32), Signal::SIGINT).expect("SIGINT");
     let output = child.wait_with_output().expect("it ends");
     let stdout = String::from_utf8_lossy(&output.stdout);

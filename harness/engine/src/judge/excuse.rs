@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::anomalies::JOB_NEVER_ENDS;
+use tribunal_history::anomalies::{FAILED_CHECK, FAILED_COMMAND, JOB_NEVER_ENDS};
 use tribunal_history::properties::{FAILURE_DETECTOR, NO_CRASH, NOTHING_INVENTED, RECOVERY};
 use tribunal_history::{FaultRecord, Finding, Nanos, NodeId, Promise};
 
@@ -59,6 +59,8 @@ pub enum ViolationClass {
     WrongTimeout,
     /// A value that nobody wrote.
     Invention,
+    /// A test command or a check reports a violation.
+    FailedCommand,
     /// Any other wrong answer.
     WrongAnswer,
 }
@@ -150,6 +152,7 @@ impl ViolationClass {
         Self::MissedDeadline,
         Self::WrongTimeout,
         Self::Invention,
+        Self::FailedCommand,
         Self::WrongAnswer,
     ];
 
@@ -162,6 +165,9 @@ impl ViolationClass {
             (RECOVERY, _) => ViolationClass::NoProgress,
             (FAILURE_DETECTOR, _) => ViolationClass::WrongTimeout,
             _ if violation.anomaly == JOB_NEVER_ENDS => ViolationClass::EndlessJob,
+            _ if [FAILED_COMMAND, FAILED_CHECK].contains(&violation.anomaly.as_str()) => {
+                ViolationClass::FailedCommand
+            }
             _ => ViolationClass::WrongAnswer,
         }
     }

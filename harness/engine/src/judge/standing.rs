@@ -141,13 +141,17 @@ impl Excuses<'_> {
         }
     }
 
-    /// Incidents that a violation may stand for. Only crashes have a node and an exact time.
+    /// Incidents that a violation may stand for. Only crashes have a node, and only they and
+    /// commands an exact time.
     fn incidents(
         &self,
         class: ViolationClass,
         violation: &Finding,
         until: Option<Nanos>,
     ) -> Vec<Incident> {
+        if let (ViolationClass::FailedCommand, Some(ended)) = (class, violation.at) {
+            return vec![Incident { class, node: None, during: ended..=ended }];
+        }
         let mut crashes: Vec<Incident> = match class {
             ViolationClass::Crash if violation.anomaly == UNASKED_EXIT => {
                 let exits = self.record.node_events.iter().filter_map(unasked_exit);

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use tribunal_cluster::{Command, Entry};
 use tribunal_history::{
     ErrorClass, Function, Nanos, NodeId, OpId, Operation, Outcome, Plan, ProcessId, RATE_MAX,
-    Random,
+    Random, Value,
 };
 
 use super::Outstanding;
@@ -242,11 +242,11 @@ impl Threads {
         self.outstanding.remove(position).map(|(_, operation)| operation)
     }
 
-    /// Node and function of an operation in progress.
-    pub(super) fn operation_of(&self, id: OpId) -> Option<(NodeId, Function)> {
+    /// Node of an operation in progress, and whether it certainly changes the data if it ends `ok`.
+    pub(super) fn operation_of(&self, id: OpId) -> Option<(NodeId, bool)> {
         let position = self.outstanding.binary_search_by_key(&id, |(id, _)| *id).ok()?;
         let (_, outstanding) = &self.outstanding[position];
-        Some((self.all[outstanding.thread as usize].node, outstanding.operation.function))
+        Some((self.all[outstanding.thread as usize].node, is_change(&outstanding.operation)))
     }
 
     /// Node of each operation in progress.
@@ -301,5 +301,41 @@ impl Thread {
     /// Random time with mean `interval`.
     fn pause(&mut self, interval: Nanos) -> Nanos {
         Nanos(self.random.between(0, interval.0.saturating_mul(2)))
+    }
+}
+
+/// A compare-and-set, a dequeue or a function of the user may turn out to be a read.
+fn is_change(operation: &Operation) -> bool {
+    use Function::{Add, Append, Delete, Enqueue, FetchAdd, Generate, Push, Put, Send, Txn, Write};
+    let writes = |step: &Value| {
+        let kind = step.as_array().and_then(|parts| parts.first()?.as_text());
+        matches!(kind, Some("w" | "append" | "send"))
+    };
+    match operation.function {
+        Add | Append | Delete | Enqueue | FetchAdd | Generate | Push | Put | Send | Write => true,
+        Function::Transfer => true,
+        Txn => operation.value.as_array().is_some_and(|steps| steps.iter().any(writes)),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_certain_change_counts_as_one() {
+        let step = |kind| Value::List([Value::text(kind), Value::Int(1), Value::Int(2)].into());
+        let txn = |kinds: [&'static str; 2]| Value::List(kinds.map(step).into());
+        for (function, value, expected) in [
+            (Function::Write, Value::Int(1), true),
+            (Function::Contains, Value::Int(1), false),
+            (Function::Poll, Value::Nil, false),
+            (Function::Txn, txn(["r", "r"]), false),
+            (Function::Txn, txn(["r", "append"]), true),
+        ] {
+            let operation = Operation::new(function, Value::Nil, value);
+            assert_eq!(is_change(&operation), expected, "{operation:?}");
+        }
     }
 }

@@ -25,7 +25,8 @@ use crate::one_run::run::sim_summary::summarize;
 use crate::one_run::run::{FinishedRun, prepare_run};
 use crate::one_run::settings::{BatchSettings, FullStatus, Settings};
 use exact_run::{Comparison, Repeated};
-use runs::{KeptRun, Repetitions, Runs};
+pub(crate) use runs::KeptRun;
+use runs::{Repetitions, Runs};
 
 const STUCK: &str = "has no result: in a run the system did not recover, or did not answer the \
                      final reads, which may hide the failure";
@@ -47,6 +48,8 @@ pub struct Retested {
     pub(crate) known: Vec<ListedFinding>,
     /// Whether the exact run of a virtual test has ended it. That says nothing about a rate.
     pub(crate) is_exact: bool,
+    /// Whether the failed run has only other failures than that of the test.
+    pub(crate) has_other_failure: bool,
 }
 
 impl Retested {
@@ -136,7 +139,9 @@ pub(crate) fn continue_regression(
         // The plan's own seed may be that of the exact run.
         prepared.vary_seed(1);
         let mut found = search(head, (asked, earlier), runs, pool, (&prepared, &single), &counter)?;
-        found.sentence += &format!("\n  {why} it searched with new seeds");
+        if found.streak.made != earlier.made {
+            found.sentence += &format!("\n  {why} it searched with new seeds");
+        }
         found
     };
     retested.document["sentence"] = json!(retested.sentence);
@@ -155,8 +160,18 @@ fn ended_by_exact_run(
     let other = own_failure::remark_on_other(head, &run);
     let sentence = format!("the regression test {sentence} ({comparison}){other}");
     let document = json!({ "asked": asked, "made": 1, "run": line.run_id, "exit": status.code() });
+    let has_other_failure = own_failure::other_failure(head, &run).is_some();
     let failed = Some((run, line));
-    Retested { status, failed, sentence, document, streak, known: Vec::new(), is_exact: true }
+    Retested {
+        status,
+        failed,
+        sentence,
+        document,
+        streak,
+        known: Vec::new(),
+        is_exact: true,
+        has_other_failure,
+    }
 }
 
 /// Repeats the plan until it fails, or until enough runs have passed.
@@ -215,7 +230,18 @@ fn search(
     let passed = if runs.lack(policy(1)).is_none() { runs.evidence.conclusive() } else { 0 };
     let passed = if is_stuck { 0 } else { earlier.passed.saturating_add(passed) };
     let streak = Streak { made, passed, needed };
-    Ok(Retested { status, failed, sentence, document, streak, known: runs.known, is_exact: false })
+    let has_other_failure =
+        failed.as_ref().is_some_and(|(run, _)| own_failure::other_failure(head, run).is_some());
+    Ok(Retested {
+        status,
+        failed,
+        sentence,
+        document,
+        streak,
+        known: runs.known,
+        is_exact: false,
+        has_other_failure,
+    })
 }
 
 /// Result of a test that the run with this line and name has ended.

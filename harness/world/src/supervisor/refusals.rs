@@ -52,8 +52,9 @@ impl World {
     /// Notes that the current call fails, because the world lacks something.
     pub(super) fn note_refusal(&mut self, host: HostId, kind: Refusal, what: impl Into<String>) {
         let what = what.into();
-        self.gap(host, GapKind::Refused, what.clone());
-        if kind != Refusal::Routine {
+        let is_routine = kind == Refusal::Routine;
+        self.add_gap(Gap { is_routine, ..self.new_gap(host, GapKind::Refused, what.clone()) });
+        if !is_routine {
             self.refusals.current = Some((what, kind));
         }
     }
@@ -106,7 +107,8 @@ impl World {
             } else if !was_killed && tries > survived {
                 let what = format!("a process that failed soon after {}", key.2);
                 let first = self.origin.history_time(time);
-                self.add_gap(Gap { first, ..self.new_gap(host, GapKind::Inexact, what) });
+                let gap = self.new_gap(host, GapKind::Inexact, what);
+                self.add_gap(Gap { first, is_failure: true, ..gap });
             }
         }
     }

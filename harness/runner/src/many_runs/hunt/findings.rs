@@ -12,6 +12,7 @@ use super::round::Source;
 use super::state::{file_name, now};
 use crate::failure::Failure;
 use crate::many_runs::evidence::pooled_rate;
+use crate::many_runs::regression::KeptRun;
 use crate::many_runs::shrink::{needs, shrink_run, write_regression};
 use crate::one_run::identity::Identity;
 use crate::one_run::run::{FinishedRun, SimSummary, Violation};
@@ -48,7 +49,7 @@ impl RunningHunt<'_> {
             self.discard(source);
             return Ok(());
         };
-        self.add_finding(HuntFinding::default(), source, summary, violations, new)
+        self.add_finding(HuntFinding::default(), |hunt| hunt.keep(source, summary), violations, new)
     }
 
     /// Counts a run whose violations `doubt` keeps from being *invalid*. The search goes on, as
@@ -80,7 +81,7 @@ impl RunningHunt<'_> {
                 let mut finding = HuntFinding::default();
                 finding.state = FindingState::Unconfirmed;
                 finding.remark = format!("its run is unknown by {doubt}");
-                return self.add_finding(finding, source, summary, violations, 0);
+                return self.add_finding(finding, |hunt| hunt.keep(source, summary), violations, 0);
             }
             None => {}
         }
@@ -93,12 +94,31 @@ impl RunningHunt<'_> {
         Ok(())
     }
 
+    /// Counts the run in which the test of an earlier finding has met another failure.
+    ///
+    /// # Errors
+    /// If its finding cannot be stored.
+    pub(super) fn count_retest(&mut self, run: KeptRun) -> Result<(), Failure> {
+        self.report.runs.made += 1;
+        self.report.runs.invalid += 1;
+        let violations = run.0.judged().new_violations(&self.context.known);
+        // An earlier finding that is tested later may be about it.
+        let earlier = self.state.open_findings();
+        let is_earlier = |seen| earlier.iter().any(|it| it.fails() && is_about(it, seen));
+        match violations.iter().position(|seen| !is_earlier(seen)) {
+            Some(new) => self.add_finding(HuntFinding::default(), |_| Ok(run), &violations, new),
+            None => {
+                self.report.other_runs.push(run.1);
+                Ok(())
+            }
+        }
+    }
+
     /// Completes a finding for the violation at position `new`, and stores its run and its test.
     fn add_finding(
         &mut self,
         mut finding: HuntFinding,
-        source: Source,
-        summary: &SimSummary,
+        keep: impl FnOnce(&Self) -> Result<KeptRun, Failure>,
         violations: &[Violation],
         new: usize,
     ) -> Result<(), Failure> {
@@ -118,7 +138,7 @@ impl RunningHunt<'_> {
         self.night.found.push(finding.run);
         let result = if finding.fails() { "fails" } else { "has an unconfirmed violation" };
         self.context.say(format!("run {} {result}: {}", finding.run, finding.kind));
-        let stored = self.keep(source, summary).and_then(|(done, line)| {
+        let stored = keep(self).and_then(|(done, line)| {
             // A variation has the seed of its original, and must not replace a confirmed test.
             let suffix = if finding.fails() { "" } else { "-unconfirmed" };
             let mut stem = file_name(&finding.kind);
@@ -127,7 +147,7 @@ impl RunningHunt<'_> {
                 let title = finding.kind.clone() + &finding.details;
                 stem += &format!("-{:08x}", Digest::of(title.as_bytes()).0 as u32);
             }
-            let name = format!("{stem}-{}{suffix}.json", summary.seed);
+            let name = format!("{stem}-{}{suffix}.json", line.seed);
             let path = self.state_folder.regression(name.as_ref());
             if finding.fails() {
                 let position = self.report.findings.len();

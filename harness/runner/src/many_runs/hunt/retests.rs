@@ -49,6 +49,15 @@ impl RunningHunt<'_> {
                 return Status::Unknown;
             }
         };
+        if retested.status == Status::Invalid
+            && retested.has_other_failure
+            && let Some(run) = retested.failed
+        {
+            finding.remark = retested.sentence;
+            let counted = self.count_retest(run);
+            self.failures.extend(counted.err());
+            return Status::Invalid;
+        }
         let has_violation = retested.full_status().has_violation;
         let Retested { status, streak, sentence, failed: example, known, is_exact, .. } = retested;
         (finding.streak, finding.remark) = (streak, sentence);

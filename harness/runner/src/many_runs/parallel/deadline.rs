@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn work_is_interrupted_once_at_the_end_and_again_after_the_margin() {
+    fn work_is_interrupted_at_the_end_and_after_the_margin() {
         let end = Instant::now() + Duration::from_secs(3_600);
         let context = Context::new("unused".as_ref());
         let (deadline, timed) = Deadline::start(&context, Limits::interrupting_at(end)).unwrap();

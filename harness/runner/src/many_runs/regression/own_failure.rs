@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use tribunal_history::known::Signature;
 use tribunal_reports::known::ListedFinding;
 
 use crate::one_run::identity::Identity;
 use crate::one_run::known::{KnownEntry, KnownFindings};
 use crate::one_run::plan::PreparedTest;
 use crate::one_run::plan::regression_file::Head;
-use crate::one_run::run::FinishedRun;
+use crate::one_run::run::{FinishedRun, Violation};
 
 /// Keeps the entries for a milder bug from covering the failure of a script. Without final reads,
 /// its runs cannot show that it is worse.
@@ -26,18 +25,27 @@ pub(super) fn uncover(head: &Head, prepared: &mut PreparedTest) {
     }
 }
 
-/// Further line for a run that has violations, but not the failure of its test.
-pub(super) fn remark_on_other(head: &Head, run: &FinishedRun) -> String {
-    let Some(identity) = head.signature.clone().map(Identity::stated) else { return String::new() };
+/// First violation of a run that does not have the failure of its test.
+pub(super) fn other_failure(head: &Head, run: &FinishedRun) -> Option<Violation> {
+    let identity = Identity::stated(head.signature.clone()?);
     let run = run.judged();
     let violations = run.forbidden();
-    let is_own = |seen: &Signature| identity.is_repeated_by(seen, run.conditions());
-    match violations.first() {
-        Some(other) if !violations.iter().any(|it| is_own(&it.signature)) => {
-            format!("\n  that is another failure: {}{}", other.kind(), other.details())
-        }
-        _ => String::new(),
-    }
+    let has_own =
+        violations.iter().any(|it| identity.is_repeated_by(&it.signature, run.conditions()));
+    violations.into_iter().next().filter(|_| !has_own)
+}
+
+/// Further line for such a run.
+pub(super) fn remark_on_other(head: &Head, run: &FinishedRun) -> String {
+    let remark = |it: Violation| {
+        format!(
+            "
+  that is another failure: {}{}",
+            it.kind(),
+            it.details()
+        )
+    };
+    other_failure(head, run).map(remark).unwrap_or_default()
 }
 
 /// Further line for a test that passes only because its own failure may be among the `seen` known

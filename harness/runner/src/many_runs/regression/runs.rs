@@ -38,7 +38,7 @@ pub(super) struct Runs {
 }
 
 /// Run that keeps its folder, with its line in the store's log.
-pub(super) type KeptRun = (FinishedRun, RunLine);
+pub(crate) type KeptRun = (FinishedRun, RunLine);
 
 /// Runs that repeat the plan of a test.
 pub(super) struct Repetitions<'a> {

@@ -37,7 +37,7 @@ fn only_real_timing_gives_a_late_value_another_name() {
 }
 
 #[test]
-fn a_failure_covers_its_milder_forms_and_is_repeated_by_its_worse_ones() {
+fn milder_forms_are_covered_and_worse_ones_repeat() {
     let mild = seen(LINEARIZABLE, STALE_READ);
     let lasting = Signature { course: Some(Persistence::Lasting), ..mild.clone() };
     let damaging = Signature { damage: vec![Damage::Missing], ..mild.clone() };
@@ -52,7 +52,7 @@ fn a_failure_covers_its_milder_forms_and_is_repeated_by_its_worse_ones() {
 }
 
 #[test]
-fn crashes_differ_by_their_words_and_frames_but_not_by_their_numbers() {
+fn crashes_differ_by_words_and_frames_but_not_numbers() {
     let identity = Identity::of(&crash("panic: index 7", Some("log.read")));
     assert!(identity.covers(&crash("panic: index 12", Some("log.read"))));
     assert!(!identity.covers(&crash("panic: index 7", Some("log.write"))));
@@ -61,7 +61,7 @@ fn crashes_differ_by_their_words_and_frames_but_not_by_their_numbers() {
 }
 
 #[test]
-fn an_identity_without_a_place_is_too_vague_for_a_common_message() {
+fn a_common_message_is_too_vague_without_a_place() {
     let common = Signature { needs_place: true, ..crash("panic: nil", Some("log.read")) };
     let wide = Identity::stated(crash("panic: nil", None));
     assert!(wide.covers(&common) && wide.is_too_vague_for(&common));
@@ -70,7 +70,7 @@ fn an_identity_without_a_place_is_too_vague_for_a_common_message() {
 }
 
 #[test]
-fn a_message_of_release_0_1_3_is_too_vague_unless_it_quotes_the_crash() {
+fn an_old_message_must_quote_the_crash() {
     for (line, is_vague) in [("created by main.main", true), ("ValueError: torn", false)] {
         let released = format!("pid 7 ended with exit status 1: {line}");
         let old = Identity::of(&crash(&released, None));

@@ -4,6 +4,7 @@ mod crash_report;
 mod crashes;
 mod failed_tests;
 mod kind;
+mod outages;
 
 pub(crate) use kind::{FailureKind, expected_failure_kinds, failure_kinds};
 
@@ -12,7 +13,7 @@ use tribunal_history::anomalies::{FAILED_CHECK, FAILED_COMMAND, PROGRESS};
 use tribunal_history::extent::{Course, Ending, extent};
 use tribunal_history::known::{Persistence, Signature, is_known};
 use tribunal_history::properties::NO_CRASH;
-use tribunal_history::{Finding, GateKind, Injection, Nanos, Phase, Plan, Record, Trial};
+use tribunal_history::{Finding, Injection, Nanos, Plan, Record, Trial};
 use tribunal_reports::clean;
 
 use super::FinishedRun;
@@ -21,8 +22,6 @@ use crate::one_run::identity::{Conditions, Identity};
 use crate::one_run::known::KnownFindings;
 use crate::passwords::is_secret_name;
 
-/// Place of a missing recovery in which other nodes serve, or there are no others.
-const SOME_NODES: &str = "some nodes";
 const DETAILS_CHARS_MAX: usize = 400;
 /// Largest length of a place. It must fit into an entry beside a message.
 const PLACE_CHARS_MAX: usize = 200;
@@ -34,6 +33,9 @@ pub(crate) struct Violation {
     pub(crate) signature: Signature,
     /// Whether the system's claim allows it.
     pub(crate) is_expected: bool,
+    /// Whether its own counterexample shows damage that lasts. The signature has that of the whole
+    /// run, in which the counterexample may be of another bug.
+    pub(crate) shows_damage: bool,
 }
 
 impl Violation {
@@ -43,10 +45,13 @@ impl Violation {
 
     /// Its kind, and whatever else sets it apart from another failure of that kind.
     pub(crate) fn title_beside(&self, other: &Violation) -> String {
-        match self.kind() == other.kind() {
-            true => format!("{}{}", self.kind(), self.details()),
-            false => self.kind().to_string(),
-        }
+        let details = match self.details() {
+            _ if self.kind() != other.kind() => String::new(),
+            details if details == other.details() => ", with another counterexample".to_owned(),
+            details if details.is_empty() => ", without its damage".to_owned(),
+            details => details,
+        };
+        format!("{}{details}", self.kind())
     }
 
     /// The part of its title after the kind.
@@ -109,6 +114,7 @@ impl JudgedRun<'_> {
         // After a later fault the claim may allow the anomaly, which is then not this bug.
         candidates.into_iter().find(|it| {
             it.is_expected == wanted.is_expected
+                && (it.shows_damage || !wanted.shows_damage || self.conditions().is_scripted)
                 && identity.is_repeated_by(&it.signature, self.conditions())
         })
     }
@@ -170,51 +176,32 @@ impl JudgedRun<'_> {
             true => Ending::of(self.trial, &self.record.history, &finding),
             false => Ending::default(),
         };
+        // A missing recovery always lasts, and a crash that lasts is a missing recovery too.
+        let has_course = finding.checker != NO_CRASH && finding.anomaly != PROGRESS;
+        let extent = has_course.then(|| extent(self.trial, self.record, &finding));
+        let course = match extent.as_ref().map(|it| it.course) {
+            Some(Course::Passing) => Some(Persistence::Passing),
+            Some(Course::Lasting) => Some(Persistence::Lasting),
+            Some(Course::NotKnown) | None => None,
+        };
+        let case = extent.as_ref().zip(finding.witness.as_ref());
+        let shows_damage = course == Some(Persistence::Lasting)
+            && case.is_some_and(|(extent, witness)| extent.case_in(witness).is_some());
         let lasting = ending.is_wrong.then_some(Persistence::Lasting);
-        let place = (finding.anomaly == PROGRESS).then(|| self.unrecovered_part(&finding));
+        let place = (finding.anomaly == PROGRESS).then(|| outages::place(self, &finding));
         let signature = Signature {
             system: self.trial.plan.system.clone(),
             property: finding.checker.clone(),
             anomaly: finding.anomaly.clone(),
-            course: lasting.or_else(|| self.course(&finding)),
+            course: lasting.or(course),
             damage: ending.damage,
             after: faults_until(self.record, finding.at.unwrap_or(Nanos::MAX)),
             // An entry without a place is taken for the mildest outage.
-            needs_place: place.as_ref().is_some_and(|it| it != SOME_NODES),
+            needs_place: place.as_ref().is_some_and(|it| it != outages::SOME_NODES),
             place,
             ..Signature::default()
         };
-        Violation { finding, signature, is_expected: false }
-    }
-
-    fn course(&self, finding: &Finding) -> Option<Persistence> {
-        // A missing recovery always lasts, and a crash that lasts is a missing recovery too.
-        if finding.checker == NO_CRASH || finding.anomaly == PROGRESS {
-            return None;
-        }
-        match extent(self.trial, self.record, finding).course {
-            Course::Passing => Some(Persistence::Passing),
-            Course::Lasting => Some(Persistence::Lasting),
-            Course::NotKnown => None,
-        }
-    }
-
-    /// Part of the system that does not work after the last heal.
-    fn unrecovered_part(&self, finding: &Finding) -> String {
-        let JudgedRun { trial, record, .. } = self;
-        if trial.named_nodes(finding).is_empty() {
-            let mut failed = trial.gates.iter().filter(|gate| gate.has_failed());
-            return match failed.any(|gate| gate.kind() == GateKind::Writes) {
-                true => "writes".to_owned(),
-                false if record.test().own.commands => finding.subject.clone(),
-                false => "reads".to_owned(),
-            };
-        }
-        let recovery = trial.phases.iter().find(|span| span.phase == Phase::Recovery);
-        let healed = recovery.map_or(Nanos::ZERO, |span| span.began);
-        let calls = record.history.calls();
-        let has_service = calls.iter().any(|it| it.invoked_at >= healed && it.result().is_some());
-        if has_service || trial.plan.nodes == 1 { SOME_NODES } else { "all nodes" }.to_owned()
+        Violation { finding, signature, is_expected: false, shows_damage }
     }
 
     /// The path of the run's folder differs between runs, and users commit a text with its entry.

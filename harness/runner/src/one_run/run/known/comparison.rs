@@ -109,10 +109,10 @@ impl Comparer<'_> {
             searched = set_aside;
             let proven = behind.proven.into_iter().map(|it| (it.clone(), it));
             for (found, finding) in proven.chain(behind.doubted) {
-                let mut signature = self.run(trial).violation(found).signature;
-                signature.course = lasting.or(signature.course);
-                if violations.iter().all(|it| it.signature != signature) {
-                    violations.push(Violation { finding, signature, is_expected: false });
+                let mut hidden = Violation { finding, ..self.run(trial).violation(found) };
+                hidden.signature.course = lasting.or(hidden.signature.course);
+                if violations.iter().all(|it| it.signature != hidden.signature) {
+                    violations.push(hidden);
                 }
             }
         }

@@ -191,6 +191,11 @@ impl CrashReport {
         if style == Style::BelowHeadline && !self.is_in_stack {
             self.begin_error(self.recent.back().cloned(), Some(0));
         }
+        // The last lines of a command may begin in the middle of a traceback.
+        if style == Style::AboveHeadline && self.expects != Expects::Error {
+            self.begin_error(None, Some(0));
+            self.expects = Expects::Error;
+        }
         self.is_in_stack = true;
         self.last.frame = match self.expects {
             // Python prints the innermost frame last.

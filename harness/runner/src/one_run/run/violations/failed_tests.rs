@@ -6,13 +6,28 @@ use tribunal_history::anomalies::FAILED_COMMAND;
 
 use super::crash_report::CrashReport;
 use super::{JudgedRun, Violation};
-use crate::one_run::identity::pattern::pattern;
+use crate::one_run::identity::pattern::{matches, pattern};
 use crate::one_run::workload::command_checker::failed_runs;
 
 /// Largest number of different failures of one command.
 const FAILURES_MAX: usize = 64;
 /// Starts of the lines in which Go, pytest, GoogleTest, unittest and TAP name a failing test.
 const BEFORE_NAMES: [&str; 5] = ["--- FAIL: ", "FAILED ", "[  FAILED  ] ", "FAIL: ", "not ok "];
+
+/// Patterns of the lines with which test runners and build tools end after any failure.
+const SUMMARIES: [&str; 11] = [
+    "FAIL",
+    "FAIL\t*",
+    "FAILED (*",
+    "Ran # test*",
+    "exit status *",
+    "make*: *",
+    "npm *",
+    "test result: *",
+    "error: test failed*",
+    "*BUILD FAIL*",
+    "*# failed*",
+];
 
 /// The different failures of the command that this finding is about, the earliest first.
 pub(super) fn failed_tests(run: &JudgedRun<'_>, finding: &Finding) -> Vec<Violation> {
@@ -48,9 +63,13 @@ fn failures_in(lines: &[String]) -> Vec<(Option<String>, Option<String>)> {
     if !names.is_empty() {
         return names.into_iter().map(|name| (None, Some(name))).collect();
     }
-    let report = CrashReport::of(lines.iter().map(String::as_str));
-    let last = lines.iter().map(|line| line.trim()).rfind(|it| it.contains(char::is_alphabetic));
-    vec![(report.message().or(last.map(str::to_owned)), report.place())]
+    let says_why = |line: &&str| {
+        line.contains(char::is_alphabetic) && !SUMMARIES.iter().any(|it| matches(it, line))
+    };
+    let lines: Vec<&str> = lines.iter().map(String::as_str).filter(says_why).collect();
+    let report = CrashReport::of(lines.iter().copied());
+    let last = lines.last().map(|line| line.trim().to_owned());
+    vec![(report.message().or(last), report.place())]
 }
 
 fn test_name(line: &str) -> Option<String> {
@@ -98,5 +117,14 @@ mod tests {
     fn a_command_without_names_of_tests_has_its_last_words() {
         let lines = ["checking".to_owned(), "the total is 7".to_owned(), "---".to_owned()];
         assert_eq!(failures_in(&lines), [(Some("the total is 7".to_owned()), None)]);
+    }
+
+    #[test]
+    fn the_end_of_a_traceback_tells_tests_apart() {
+        let end = "  File \"/app/test.py\", line 9, in test_log\n    self.assertEqual(1, 2)\n\
+                   AssertionError: 1 != 2\n\n-----\nRan 2 tests in 0.1s\n\nFAILED (failures=1)";
+        let lines: Vec<_> = end.lines().map(str::to_owned).collect();
+        let failure = ("AssertionError: 1 != 2".to_owned(), "test_log (test.py)".to_owned());
+        assert_eq!(failures_in(&lines), [(Some(failure.0), Some(failure.1))]);
     }
 }

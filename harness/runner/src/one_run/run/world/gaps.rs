@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::{Excuse, ExcuseCause, RunFolder, RunOutput, ViolationClass};
+use tribunal_engine::{Excuse, ExcuseCause, RunFolder, RunOutput, ViolationClass, log_matches};
 use tribunal_history::{GateKind, Nanos, NodeEvent, NodeId, NodeState, Record};
 use tribunal_world::{Gap, GapKind, HostId};
 
 /// Largest number of gaps of one kind that a row names.
 const NAMED_MAX: usize = 8;
+/// Time after a refusal or a failure in which a program reports it.
+const REPORTING_TIME: Nanos = Nanos::from_secs(1);
 
 pub(super) fn note(gaps: &[Gap], folder: &RunFolder, output: &mut RunOutput) {
+    let gaps = &[gaps, &before_fatal_lines(gaps, folder)].concat();
     let inexact = listed(gaps, GapKind::Inexact, "may differ from Linux");
     let kinds = [
         inexact.clone(),
@@ -23,11 +26,43 @@ pub(super) fn note(gaps: &[Gap], folder: &RunFolder, output: &mut RunOutput) {
         let remedy = "try the plan in real time, with `tribunal replay --cluster namespace`";
         output.health.push(GateKind::CallsFollowed.check(false, figure, remedy));
         let inexact = gaps.iter().filter(|gap| gap.kind == GapKind::Inexact);
-        let excuses = inexact.flat_map(|gap| [for_hangs(gap, output), for_crashes(gap, output)]);
+        let excuses = inexact
+            .flat_map(|gap| [for_hangs(gap, output), for_crashes(gap, output), for_commands(gap)]);
         // Without the file, the row alone casts doubt on every violation.
         let noted = folder.note_inexact_calls(excuses.flatten().collect());
         output.harness_errors.extend(noted.err().map(|it| it.to_string()));
     }
+}
+
+/// Gaps for the refusals after which a node soon logged a fatal line. The world sees only the end of
+/// a whole process, but one thread can fail alone.
+fn before_fatal_lines(gaps: &[Gap], folder: &RunFolder) -> Vec<Gap> {
+    let refusals: Vec<&Gap> =
+        gaps.iter().filter(|gap| gap.kind == GapKind::Refused && !gap.is_routine).collect();
+    if refusals.is_empty() {
+        return Vec::new();
+    }
+    let texts = folder.trial().ok().and_then(|trial| trial.fatal_texts);
+    let lines = log_matches(folder, texts.as_deref());
+    let lines: Vec<_> = lines.iter().map(|it| (it.node, folder.time_and_next_line(it).0)).collect();
+    let is_followed = |gap: &&Gap| {
+        let soon = gap.first..=gap.first + REPORTING_TIME;
+        let mut own = lines.iter().filter(|(node, _)| HostId(node.0) == gap.host);
+        own.any(|(_, time)| time.is_some_and(|it| soon.contains(&it)))
+    };
+    let as_inexact = |gap: &Gap| Gap {
+        kind: GapKind::Inexact,
+        what: format!("a fatal line soon after {}", gap.what),
+        last: gap.first,
+        ..gap.clone()
+    };
+    refusals.into_iter().filter(is_followed).map(as_inexact).collect()
+}
+
+/// Excuse for a test command or a check, which may be the process that has failed, or its parent.
+fn for_commands(gap: &Gap) -> Option<Excuse> {
+    let excuse = Excuse::lasting(ExcuseCause::Gap, gap.first, &[ViolationClass::FailedCommand]);
+    gap.is_failure.then_some(Excuse { until: Some(gap.last + REPORTING_TIME), ..excuse })
 }
 
 /// Excuse for the whole system, which one program that hangs can block. `None` for a gap after the

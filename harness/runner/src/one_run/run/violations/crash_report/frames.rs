@@ -59,6 +59,8 @@ pub(super) struct Frame {
 pub(super) enum Style {
     /// The line above the first frame is the message.
     BelowHeadline,
+    /// The line below the last frame is the message.
+    AboveHeadline,
     Other,
 }
 
@@ -75,6 +77,10 @@ impl Frame {
                 style = Style::BelowHeadline;
                 of_java_or_node(place)
             }
+            None if is_indented && text.starts_with("File \"") && text.contains(", in ") => {
+                style = Style::AboveHeadline;
+                of_python(text)?
+            }
             None if is_indented => {
                 of_go(text, previous).or_else(|| of_python(text)).or_else(|| numbered(text))?
             }
@@ -82,10 +88,11 @@ impl Frame {
         };
         let lowercase = name.to_lowercase();
         // Python has its file after the function.
-        let function = lowercase.split(' ').next().and_then(|it| it.rsplit(['.', ':']).next());
+        let path = lowercase.split(' ').next().unwrap_or_default();
+        let function = path.rsplit(['.', ':']).next().unwrap_or_default();
         let is_own = !name.is_empty()
-            && !function.is_some_and(|it| HELPERS.contains(&it))
-            && !REPORTING.iter().any(|word| lowercase.contains(word))
+            && !HELPERS.contains(&function)
+            && !REPORTING.iter().any(|word| path.contains(word))
             && !FOREIGN_STARTS.iter().any(|start| name.starts_with(start))
             && !FOREIGN_PATHS.iter().any(|path| text.contains(path));
         Some(Frame { style, own_name: is_own.then_some(name) })
