@@ -170,7 +170,7 @@ fn slow_test_shrinking_keeps_the_failing_test_of_a_command() {
 #[ignore = "slow; .ci/slow-tests runs it"]
 fn slow_test_a_command_that_the_world_refuses_accuses_nobody() {
     let (servers, _) = SUITE.split_once("run = ").unwrap();
-    let asks_for_ring = "import ctypes; exit(ctypes.CDLL(None).syscall(425, 8, 0) < 0)";
+    let asks_for_ring = "import ctypes, sys; sys.exit(ctypes.CDLL(None).syscall(425, 8, 0) < 0)";
     let run = format!("run = ['python3', '-S', '-c', '{asks_for_ring}']\nviolation = [1]");
     let Some(twins) = Twins::of(&format!("{servers}{run}")) else { return };
     let flags = "--cluster virtual --nemesis none --time-limit 300ms --recovery-limit 1s";
@@ -195,7 +195,8 @@ fn slow_test_another_failure_of_a_test_is_a_new_finding() {
     let hunt = |bug: &str| {
         let system = SERVERS.replace("{option.bugs}", bug);
         twins.tribunal.file("system/system.toml", &system);
-        let flags = "--nemesis none --time-limit 1s --runs 1 --shrink-budget 0 --live-runs 0";
+        let flags = "--seed 1 --continue --nemesis none --time-limit 1s --rate 30 --runs 1 \
+                     --shrink-budget 0 --live-runs 0";
         twins.call(&format!("hunt --system HERE/system --cluster virtual {flags}")).exits(1)
     };
     hunt("crash-in-metrics");

@@ -8,11 +8,14 @@ pub(crate) mod pattern;
 #[cfg(test)]
 mod tests;
 
-use tribunal_history::anomalies::{Anomaly, LOST_WRITE, Sign, UNASKED_EXIT};
+use tribunal_history::anomalies::{Anomaly, LOST_WRITE, PROGRESS, Sign, UNASKED_EXIT};
 use tribunal_history::known::Signature;
 use tribunal_history::properties::{LINEARIZABLE, NO_CRASH};
 
 use crate::released::exit_text::quotes;
+
+/// Place of a missing recovery after which no node serves. Every other outage is a milder one.
+pub(crate) const ALL_NODES: &str = "all nodes";
 
 /// Failure to look for in other runs. Its message is a pattern.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,6 +48,9 @@ impl Identity {
 
     /// Whether a violation is this failure, or a milder form of it.
     pub(crate) fn covers(&self, seen: &Signature) -> bool {
+        if self.0.place.as_deref() == Some(ALL_NODES) && self.0.anomaly == PROGRESS {
+            return Identity(Signature { place: None, ..self.0.clone() }).covers(seen);
+        }
         self.is_alike(seen, Conditions::default()) && is_no_worse(seen, &self.0)
     }
 

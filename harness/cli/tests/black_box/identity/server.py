@@ -28,9 +28,9 @@ def storage() -> None:
 
 
 def misbehave() -> None:
-    if (node, requests) == ("n1", 4) and "n1-crashes" in bugs:
+    if node == "n1" and requests >= 4 and "n1-crashes" in bugs:
         storage()
-    if (node, requests) != ("n2", 3):
+    if node != "n2" or requests < 3:
         return
     if "crash-in-metrics" in bugs:
         metrics()

@@ -52,6 +52,15 @@ fn milder_forms_are_covered_and_worse_ones_repeat() {
 }
 
 #[test]
+fn only_an_outage_of_all_nodes_covers_others() {
+    let outage =
+        |place: &str| Signature { place: Some(place.into()), ..seen("recovery", PROGRESS) };
+    assert!(Identity::of(&outage(ALL_NODES)).covers(&outage("writes")));
+    assert!(!Identity::of(&outage("writes")).covers(&outage(ALL_NODES)));
+    assert!(!Identity::of(&outage(ALL_NODES)).is_repeated_by(&outage("writes"), SEEDED));
+}
+
+#[test]
 fn crashes_differ_by_words_and_frames_but_not_numbers() {
     let identity = Identity::of(&crash("panic: index 7", Some("log.read")));
     assert!(identity.covers(&crash("panic: index 12", Some("log.read"))));

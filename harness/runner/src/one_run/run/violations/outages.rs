@@ -3,10 +3,10 @@
 use tribunal_history::{Call, Finding, GateKind, NodeId, Phase};
 
 use super::JudgedRun;
+use crate::one_run::identity::ALL_NODES;
 
 /// Other nodes serve, or there are no others.
 pub(super) const SOME_NODES: &str = "some nodes";
-const ALL_NODES: &str = "all nodes";
 const WRITES: &str = "writes";
 const READS: &str = "reads";
 /// Number of changes that a node must have accepted among failing reads. Fewer may have been on
