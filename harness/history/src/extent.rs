@@ -9,6 +9,7 @@ mod elements;
 mod ending;
 mod outages;
 mod stale_reads;
+mod texts;
 
 pub use ending::Ending;
 pub use stale_reads::staleness;

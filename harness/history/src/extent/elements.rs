@@ -52,7 +52,7 @@ pub(super) fn unexplained_loss(calls: &Calls<'_>) -> Option<Course> {
             continue;
         }
         // A read that is only stale lacks the later elements too.
-        let last = collection.reads.last().map(|it| elements(it.1, values)).unwrap_or_default();
+        let last = collection.reads.last().and_then(|it| values.list(it.1)).unwrap_or_default();
         let shown: BTreeSet<_> = last.iter().chain(collection.taken.keys()).collect();
         let kept = collection.puts.iter().filter(|(_, element)| shown.contains(element));
         let newest = kept.map(|(put, _)| put.invoked).max();
@@ -174,24 +174,12 @@ impl<'a> Collection<'a> {
     /// Acknowledged puts whose elements are missing in the end, each with the read that shows it.
     fn missing(&self, calls: &Calls<'_>) -> Vec<(&'a Call, &'a Call)> {
         let values = calls.history.values();
-        // The parts of a text can be told apart only if each ends with the one comma that it has.
-        let is_token = |(_, element): &(&Call, ValueId)| {
-            values
-                .text(*element)
-                .is_some_and(|it| it.find(',').is_some_and(|at| at + 1 == it.len()))
-        };
-        let has_tokens = self.puts.iter().all(is_token);
-        let is_list = |result: ValueId| {
-            result.is_nil()
-                || values.list(result).is_some()
-                || has_tokens && values.text(result).is_some()
-        };
+        let is_list = |result: ValueId| result.is_nil() || values.list(result).is_some();
         let last = self.reads.last().filter(|_| self.reads.iter().all(|it| is_list(it.1)));
         let Some(last) = self.emptied.or(last.map(|it| it.0)) else { return Vec::new() };
         let closing =
             self.reads.iter().filter(|(it, _)| calls.is_final(it) || it.completed > last.invoked);
-        let shown: Vec<_> = closing.map(|(_, result)| elements(*result, values)).collect();
-        let shown = shown.iter().flat_map(|it| it.iter());
+        let shown = closing.filter_map(|(_, result)| values.list(*result)).flatten();
         let kept: BTreeSet<_> = shown.chain(self.taken.keys()).chain(&self.removed).collect();
         let due = self.puts.iter().filter(|(put, _)| put.completed < last.invoked);
         due.filter(|(_, element)| !kept.contains(element)).map(|(put, _)| (*put, last)).collect()

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Calls, Course, Extent, answers, elements};
+use super::{Calls, Course, Extent, answers, elements, texts};
 use crate::known::Damage;
 use crate::properties::BANK;
 use crate::{Call, Finding, Function, History, Trial};
@@ -26,8 +26,9 @@ impl Ending {
         let lasts = |it: Option<Extent>| it.is_some_and(|it| it.course == Course::Lasting);
         let is_outdated = violation.property().forbids_staleness && lasts(answers::stale(&calls))
             || answers::is_outdated_everywhere(&calls);
+        let gap = || texts::has_gap(&calls.all, history.values()).then_some(Course::NotKnown);
         let courses = [
-            (Damage::Missing, elements::unexplained_loss(&calls)),
+            (Damage::Missing, elements::unexplained_loss(&calls).or_else(gap)),
             (Damage::Duplicated, elements::duplicated(&calls).map(|it| it.course)),
             (Damage::Outdated, is_outdated.then_some(Course::Lasting)),
         ];

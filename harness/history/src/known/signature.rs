@@ -71,7 +71,7 @@ pub struct Signature {
     /// Whether unrelated bugs have the same facts, apart from the place.
     #[serde(skip)]
     pub needs_place: bool,
-    /// Message that release 0.1.3 gave this crash, if it is another one. Its entries have that.
+    /// Message that release 0.1.3 gave this crash. Its entries have that.
     #[serde(skip)]
     pub released_message: Option<String>,
 }

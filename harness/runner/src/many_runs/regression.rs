@@ -69,7 +69,16 @@ impl Retested {
 /// # Errors
 /// If the file or a setting is invalid, or a run cannot start.
 pub fn run_regression(context: &Context, settings: &Settings) -> Result<Option<Retested>, Failure> {
-    let retested = continue_regression(context, settings, None)?;
+    continue_regression(context, settings, None)
+}
+
+/// As [`run_regression`], after these runs of earlier hunts.
+pub(crate) fn continue_regression(
+    context: &Context,
+    settings: &Settings,
+    earlier: Option<Streak>,
+) -> Result<Option<Retested>, Failure> {
+    let retested = perform(context, settings, earlier)?;
     // Runs side by side begin in any order, and suggested commands name the failed one `latest`.
     if let Some((run, _)) = retested.as_ref().and_then(|it| it.failed.as_ref())
         && let Err(error) = run.folder.make_latest(&context.store)
@@ -79,8 +88,7 @@ pub fn run_regression(context: &Context, settings: &Settings) -> Result<Option<R
     Ok(retested)
 }
 
-/// As [`run_regression`], after these runs of earlier hunts.
-pub(crate) fn continue_regression(
+fn perform(
     context: &Context,
     settings: &Settings,
     earlier: Option<Streak>,

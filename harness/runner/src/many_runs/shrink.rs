@@ -206,7 +206,10 @@ fn target_in(
 /// Error for a shrinking without a failed run. `fatal` has ended its runs.
 fn not_failed_again(id: &str, effort: &Effort, fatal: Option<Failure>) -> Failure {
     let message = format!("{id} did not fail in the same way again in {} runs", effort.runs);
-    let help = "the violation stands, but it is rare; raise --time-limit";
+    let help = match effort.budget.has_ended() {
+        true => "the violation stands, but a run did not end in time; raise --time-limit",
+        false => "the violation stands, but it is rare; raise --time-limit",
+    };
     let other = fatal.or_else(|| effort.budget.is_interrupted().then(interrupted));
     other.unwrap_or_else(|| Failure::new(Status::Unknown, message, help))
 }

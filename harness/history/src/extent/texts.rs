@@ -1,0 +1,64 @@
+//! Finds an append that is missing in the middle of a text.
+//!
+//! A late copy lacks only the end of a text, and a put replaces all of it. Neither explains a gap.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{Call, Completion, Function, Values};
+
+/// Whether a read shows two changes of its key, but lacks an append that was made between them.
+/// It judges only parts that end with their one comma, as those of the workload `kv-append` do.
+pub(super) fn has_gap(calls: &[Call], values: &Values) -> bool {
+    // `None` if several changes have this text.
+    let mut changes = BTreeMap::new();
+    let mut appends = BTreeMap::new();
+    for call in calls.iter().filter(|call| call.completion != Completion::Fail) {
+        let Some(text) = values.text(call.argument) else { continue };
+        if matches!(call.function, Function::Put | Function::Append) {
+            changes.entry((call.key, text)).and_modify(|it| *it = None).or_insert(Some(call));
+        }
+        if call.function == Function::Append && call.result().is_some() {
+            appends.insert((call.key, call.invoked), (call, text));
+        }
+    }
+    let lacks_append = |read: &Call| {
+        let text = values.text(read.result()?)?;
+        let mut parts = text.split_inclusive(',');
+        let first = (*changes.get(&(read.key, parts.next()?))?)?;
+        let last = (*changes.get(&(read.key, parts.next_back()?))?)?;
+        let between = (first.completed < last.invoked)
+            .then(|| appends.range((read.key, first.completed)..(read.key, last.invoked)))?;
+        let mut due = between.map(|it| it.1).filter(|(append, _)| append.completed < last.invoked);
+        let shown: BTreeSet<&str> = text.split_inclusive(',').collect();
+        Some(due.any(|(_, part)| part.split_inclusive(',').any(|it| !shown.contains(it))))
+    };
+    calls.iter().filter(|call| call.function.is_read()).any(|it| lacks_append(it) == Some(true))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{History, Nanos, Operation, Outcome, ProcessId, Value};
+
+    #[test]
+    fn only_a_gap_in_the_middle_proves_a_loss() {
+        for (read, expected) in [("a,b,c,", false), ("a,b,", false), ("c,", false), ("a,c,", true)]
+        {
+            let mut history = History::new();
+            let steps = [
+                (Function::Put, "a,"),
+                (Function::Append, "b,"),
+                (Function::Append, "c,"),
+                (Function::Get, read),
+            ];
+            for (time, (function, text)) in (0..).step_by(2).zip(steps) {
+                let argument = if function.is_read() { Value::Nil } else { Value::text(text) };
+                let operation = Operation::new(function, 0, argument);
+                history.invoke(Nanos(time), ProcessId(0), None, &operation).unwrap();
+                let outcome = Outcome::Ok(Value::text(text));
+                history.complete(Nanos(time + 1), ProcessId(0), &outcome).unwrap();
+            }
+            assert_eq!(has_gap(&history.calls(), history.values()), expected, "{read}");
+        }
+    }
+}
