@@ -308,7 +308,7 @@ pub(crate) async fn last_lines(engine: &Engine, id: &str) -> String {
             text.push_str(&line.to_string());
         }
     }
-    if text.is_empty() { text } else { format!("; its last lines:\n{}", text.trim_end()) }
+    tribunal_history::ExitText::suffix(text.trim_end())
 }
 
 /// Removes a container, running or not. Succeeds if it is already removed or being removed.

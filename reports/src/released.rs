@@ -43,6 +43,16 @@ pub(crate) fn missed(line: &RunLine) -> impl Iterator<Item = (&str, &str)> {
     line.missed_thresholds.iter().map(|it| it.split_once(": ").unwrap_or((it, "")))
 }
 
+/// Label of an operation without the remark that a proof has added, and whether that remark says
+/// that the operation stands for several.
+pub(crate) fn without_remark(label: &str) -> (&str, bool) {
+    match label.rsplit_once(" (") {
+        Some((plain, "and others like it)")) => (plain, true),
+        Some((plain, remark)) if remark.ends_with(" matter)") => (plain, false),
+        _ => (label, false),
+    }
+}
+
 pub(crate) fn is_grade(row: &Check) -> bool {
     row.name.starts_with(GRADE)
 }

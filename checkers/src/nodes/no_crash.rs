@@ -2,7 +2,7 @@
 
 use tribunal_history::anomalies::{FATAL_LOG_LINE, UNASKED_EXIT};
 use tribunal_history::properties::NO_CRASH;
-use tribunal_history::{Cost, Finding, NodeEvent, NodeState, Record, Verdict};
+use tribunal_history::{Cost, ExitText, Finding, NodeEvent, NodeState, Record, Verdict};
 
 use crate::{Budget, Checker};
 
@@ -90,14 +90,12 @@ fn finding(checker: &str, first: Option<First>, mut lines: Vec<String>) -> Findi
 /// Status of an exit, and the line that most likely names the error: the last one that is neither
 /// an indented frame nor a runtime's closing note.
 fn exit_text(detail: &str) -> String {
-    let Some((status, lines)) = detail.split_once("; its last lines:\n") else {
-        return shorten(detail);
-    };
+    let ExitText { status, last_lines } = ExitText::of(detail);
     let is_error = |line: &&str| {
         let skipped = [" ", "\t", "}", "note: ", "stack backtrace:", "Node.js v"];
         !line.is_empty() && !skipped.iter().any(|start| line.starts_with(start))
     };
-    match lines.lines().rfind(is_error) {
+    match last_lines.lines().rfind(is_error) {
         Some(error) => format!("{}: {}", shorten(status), shorten(error)),
         None => shorten(status),
     }

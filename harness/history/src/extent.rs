@@ -13,6 +13,7 @@ mod texts;
 
 pub use ending::Ending;
 pub use stale_reads::staleness;
+pub use texts::read_with_gap;
 
 use std::collections::BTreeSet;
 

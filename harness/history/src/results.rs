@@ -1,7 +1,6 @@
 //! Outputs of a run: its record, findings, gates and verdict.
 
 pub(crate) mod bundle;
-pub(crate) mod cycle_edge;
 pub(crate) mod finding;
 pub(crate) mod gate;
 pub(crate) mod partition_totals;

@@ -1,5 +1,6 @@
 //! Translation between our types and the released types, files and texts.
 
+pub(crate) mod batch_file;
 pub(crate) mod exit_text;
 pub(crate) mod hunt_steps;
 #[cfg(test)]

@@ -2,13 +2,11 @@
 
 use tribunal_history::{Record, Trial};
 
-use crate::run::markdown::{escaped, fenced, summary_markdown};
+use crate::run::markdown::{escaped, fenced, story_markdown};
 use crate::text::clean;
 
 /// Largest number of characters in an item of a list or a cell of a table.
 const ITEM_CHARS_MAX: usize = 600;
-/// Beginning of the summary's tables, which a short text does without.
-const FIRST_TABLE: &str = "\n| Property | Result |";
 
 /// Facts about an archive, all as plain text.
 #[derive(Debug, Default)]
@@ -30,8 +28,8 @@ pub struct BugReport {
 impl BugReport {
     /// Renders the text as Markdown. No name or output of the system can become markup.
     pub fn markdown(&self, trial: &Trial, record: &Record) -> String {
-        let summary = summary_markdown(trial, record);
-        let story = summary.rsplit_once(FIRST_TABLE).map_or(&*summary, |(story, _)| story);
+        let story = story_markdown(trial, record);
+        let story = story.trim_end();
         let row = |cells: &[String; 3]| {
             format!("| {} |\n", cells.each_ref().map(|it| plain(it)).join(" | "))
         };

@@ -1,7 +1,8 @@
 //! Logs of the nodes, cut to a bounded size.
 
+use tribunal_history::anomalies::{FAILED_CHECK, FAILED_COMMAND};
 use tribunal_history::known::unmarked_details;
-use tribunal_history::{LogExcerpt, LogMatch, NodeEvent, NodeState, Record, Trial};
+use tribunal_history::{ExitText, LogExcerpt, LogMatch, NodeEvent, NodeState, Record, Trial};
 
 use crate::text::{clean, counted, seconds, thousands};
 
@@ -120,11 +121,12 @@ pub(crate) fn exits(trial: &Trial, cuts: &mut Vec<String>) -> Vec<ExitView> {
 pub(crate) fn last_lines(trial: &Trial, record: &Record) -> Vec<String> {
     let crash = record.node_events.iter().find_map(|event| match event {
         NodeEvent::State { node, state: NodeState::Down, asked: false, detail, .. } => {
-            Some((format!("Last lines of {node}:"), detail.split_once('\n')?.1))
+            let lines = ExitText::of(detail).last_lines;
+            (!lines.is_empty()).then(|| (format!("Last lines of {node}:"), lines))
         }
         _ => None,
     });
-    let anomalies = ["failed check", "failed command"];
+    let anomalies = [FAILED_CHECK, FAILED_COMMAND];
     let mut checks = trial.findings.iter().filter(|it| anomalies.contains(&&*it.anomaly));
     let check = checks.find(|it| !unmarked_details(it).is_empty());
     let output = check.map(|it| unmarked_details(it).join("\n"));

@@ -20,6 +20,30 @@ const WORDS_MAX: usize = 60;
 pub fn summary_markdown(trial: &Trial, record: &Record) -> String {
     let faults = fault_views(trial, record);
     let summary = Summary::new(trial, record, &faults);
+    let mut out = story(trial, &summary);
+    push_rows(&mut out, "Property", &summary.properties);
+    push_rows(&mut out, "Grade", &summary.grades);
+    push_rows(&mut out, "Threshold", &summary.thresholds);
+    push_rows(&mut out, "Was the test meaningful?", &summary.coverage);
+    push_rows(&mut out, "Assertion", &summary.assertions);
+    push_rows(&mut out, "Harness health", &summary.health);
+    push_faults(&mut out, &faults);
+    push_statistics(&mut out, record);
+    push_commands(&mut out, trial);
+    let run = clean(&trial.run_id, 80);
+    out.push_str(&format!("Run {}, seed {}.\n", escaped(&run), trial.plan.seed));
+    for cut in &summary.cuts {
+        out.push_str(&format!("Not shown: {}.\n", escaped(cut)));
+    }
+    out
+}
+
+/// Beginning of [`summary_markdown`], up to its first table.
+pub(crate) fn story_markdown(trial: &Trial, record: &Record) -> String {
+    story(trial, &Summary::new(trial, record, &fault_views(trial, record)))
+}
+
+fn story(trial: &Trial, summary: &Summary) -> String {
     let run_status = summary.run_status;
     let mut out = format!(
         "### {} {}: {}\n\n**{}**\n\n",
@@ -47,21 +71,7 @@ pub fn summary_markdown(trial: &Trial, record: &Record) -> String {
         out.push_str(&fenced(&summary.last_lines.join("\n")));
         out.push('\n');
     }
-    push_explanation(&mut out, trial, &summary);
-    push_rows(&mut out, "Property", &summary.properties);
-    push_rows(&mut out, "Grade", &summary.grades);
-    push_rows(&mut out, "Threshold", &summary.thresholds);
-    push_rows(&mut out, "Was the test meaningful?", &summary.coverage);
-    push_rows(&mut out, "Assertion", &summary.assertions);
-    push_rows(&mut out, "Harness health", &summary.health);
-    push_faults(&mut out, &faults);
-    push_statistics(&mut out, record);
-    push_commands(&mut out, trial);
-    let run = clean(&trial.run_id, 80);
-    out.push_str(&format!("Run {}, seed {}.\n", escaped(&run), trial.plan.seed));
-    for cut in &summary.cuts {
-        out.push_str(&format!("Not shown: {}.\n", escaped(cut)));
-    }
+    push_explanation(&mut out, trial, summary);
     out
 }
 

@@ -191,12 +191,8 @@ fn step(witness: &Witness, position: usize, is_change: bool, history: &History) 
         EventKindName::Fail => "did not perform",
         EventKindName::Info => "was asked for",
     };
-    // Remarks in brackets belong to the proof.
-    let (label, others) = match operation.label.rsplit_once(" (") {
-        Some((label, "and others like it)")) => (label, ", one of several"),
-        Some((label, remark)) if remark.ends_with(" matter)") => (label, ""),
-        _ => (operation.label.as_str(), ""),
-    };
+    let (label, is_one_of_several) = crate::released::without_remark(&operation.label);
+    let others = if is_one_of_several { ", one of several" } else { "" };
     let label = shortened(&clean(label, 2 * LABEL_MAX), LABEL_MAX);
     let (at, name) = (operation.completed.unwrap_or(operation.invoked), Witness::name(position));
     Step {

@@ -160,6 +160,25 @@ fn a_wipe_excuses_a_crash_until_the_node_has_served_again() {
 }
 
 #[test]
+fn a_fault_of_another_node_does_not_prolong_the_excuse_of_a_wipe() {
+    let Some(servers) = Servers::new() else { return };
+    let [wipe] = wipe();
+    let kill = json!({
+        "id": 2, "family": "kill", "kind": "kill", "targets": { "nodes": ["n3"] },
+        "at": "1s", "lasts": "3900ms",
+    });
+    servers.judge(&at("n2", 30, "start == 2 and crash()"), &[wipe, kill], 1);
+}
+
+#[test]
+fn a_failed_child_excuses_no_later_crash() {
+    let Some(servers) = Servers::new() else { return };
+    let probe = at("n1", 5, "os.fork() or (ask_for_ring(), crash())");
+    servers.judge(&(probe.clone() + &at("n1", 6, "crash()")), &[], 2).prints("failed soon after");
+    servers.judge(&(probe + &at("n1", 35, "crash()")), &[], 1);
+}
+
+#[test]
 fn a_run_does_not_wait_for_a_node_that_has_crashed() {
     let Some(servers) = Servers::new() else { return };
     let script = "if start == 2: crash()\n";

@@ -118,6 +118,14 @@ fn slow_test_a_crash_without_a_stack_trace_is_too_vague_to_pass() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_an_old_line_does_not_tell_aborts_apart() {
+    let Some(twins) = Twins::of(SERVERS) else { return };
+    twins.know("abort").prints("other bugs have the same signature");
+    twins.run("abort", "").exits(2).prints("too vague");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn slow_test_an_entry_of_release_0_1_3_passes_unless_it_is_too_vague() {
     let Some(twins) = Twins::of(SERVERS) else { return };
     let crash = "property = 'no-crash'\nanomaly = 'unasked exit'\n";

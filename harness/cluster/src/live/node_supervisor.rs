@@ -503,5 +503,5 @@ async fn next_event(current: &mut Option<Incarnation>) -> IncarnationEvent {
 }
 
 pub(crate) fn quoted(lines: &str) -> String {
-    if lines.is_empty() { String::new() } else { format!("; its last lines:\n{lines}") }
+    tribunal_history::ExitText::suffix(lines)
 }

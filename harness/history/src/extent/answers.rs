@@ -5,6 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Calls, Course, Extent, Symptom, ended, staleness};
 use crate::{Call, Completion, Function, Nanos, Value, ValueId, Values};
 
+/// Largest range of a predicate whose keys count as read one by one.
+const RANGE_KEYS_MAX: usize = 64;
+
 pub(super) fn stale(calls: &Calls<'_>) -> Option<Extent> {
     let values = calls.history.values();
     // A compare-and-set also reads.
@@ -46,11 +49,16 @@ fn steps_of(call: &Call, values: &Values) -> Vec<Call> {
     let mut changed = BTreeSet::new();
     for step in values.list(call.result().unwrap_or(call.argument)).unwrap_or_default() {
         let Some(&[kind, key, value]) = values.list(*step) else { continue };
+        if values.text(kind) == Some("rp") {
+            let reads = range_reads(call, key, value, values).unwrap_or_default();
+            steps.extend(reads.into_iter().filter(|it| !changed.contains(&it.key)));
+            continue;
+        }
         let function = match values.text(kind) {
             // A read of the transaction's own write says nothing about the stored state.
             Some("r") if changed.contains(&key) => continue,
             Some("r") => Function::Read,
-            Some("w") => Function::Write,
+            Some("w" | "insert") => Function::Write,
             _ => Function::Txn,
         };
         if function != Function::Read {
@@ -60,6 +68,29 @@ fn steps_of(call: &Call, values: &Values) -> Vec<Call> {
         steps.push(Call { function, key, argument: value, completion, ..*call });
     }
     steps
+}
+
+/// One read for each key of a range, also for those without a row. `None` for other predicates,
+/// whose result says nothing about the keys that it lacks.
+fn range_reads(
+    call: &Call,
+    predicate: ValueId,
+    rows: ValueId,
+    values: &Values,
+) -> Option<Vec<Call>> {
+    call.result()?;
+    let &[name, low, high] = values.list(predicate)? else { return None };
+    let keys = low.to_small()?..high.to_small()?;
+    if values.text(name) != Some("keys") || keys.len() > RANGE_KEYS_MAX {
+        return None;
+    }
+    let rows = values.list(rows).unwrap_or_default().iter();
+    let rows: BTreeMap<_, _> = rows.filter_map(|row| values.pair(*row)).collect();
+    let read = |key| {
+        let completion = Completion::Ok(rows.get(&key).copied().unwrap_or(ValueId::NIL));
+        Call { function: Function::Read, key, completion, ..*call }
+    };
+    Some(keys.filter_map(ValueId::small).map(read).collect())
 }
 
 pub(super) fn wrong_totals(calls: &Calls<'_>) -> Option<Extent> {

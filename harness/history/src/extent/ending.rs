@@ -26,7 +26,7 @@ impl Ending {
         let lasts = |it: Option<Extent>| it.is_some_and(|it| it.course == Course::Lasting);
         let is_outdated = violation.property().forbids_staleness && lasts(answers::stale(&calls))
             || answers::is_outdated_everywhere(&calls);
-        let gap = || texts::has_gap(&calls.all, history.values()).then_some(Course::NotKnown);
+        let gap = || texts::read_with_gap(&calls.all, history.values()).map(|_| Course::NotKnown);
         let courses = [
             (Damage::Missing, elements::unexplained_loss(&calls).or_else(gap)),
             (Damage::Duplicated, elements::duplicated(&calls).map(|it| it.course)),

@@ -6,9 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{Call, Completion, Function, Values};
 
-/// Whether a read shows two changes of its key, but lacks an append that was made between them.
+/// First read that shows two changes of its key, but lacks an append that was made between them.
 /// It judges only parts that end with their one comma, as those of the workload `kv-append` do.
-pub(super) fn has_gap(calls: &[Call], values: &Values) -> bool {
+pub fn read_with_gap<'a>(calls: &'a [Call], values: &Values) -> Option<&'a Call> {
     // `None` if several changes have this text.
     let mut changes = BTreeMap::new();
     let mut appends = BTreeMap::new();
@@ -32,7 +32,7 @@ pub(super) fn has_gap(calls: &[Call], values: &Values) -> bool {
         let shown: BTreeSet<&str> = text.split_inclusive(',').collect();
         Some(due.any(|(_, part)| part.split_inclusive(',').any(|it| !shown.contains(it))))
     };
-    calls.iter().filter(|call| call.function.is_read()).any(|it| lacks_append(it) == Some(true))
+    calls.iter().filter(|call| call.function.is_read()).find(|it| lacks_append(it) == Some(true))
 }
 
 #[cfg(test)]
@@ -58,7 +58,11 @@ mod tests {
                 let outcome = Outcome::Ok(Value::text(text));
                 history.complete(Nanos(time + 1), ProcessId(0), &outcome).unwrap();
             }
-            assert_eq!(has_gap(&history.calls(), history.values()), expected, "{read}");
+            assert_eq!(
+                read_with_gap(&history.calls(), history.values()).is_some(),
+                expected,
+                "{read}"
+            );
         }
     }
 }

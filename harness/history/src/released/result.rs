@@ -10,6 +10,7 @@ use crate::{
 
 const INSTALLED: &str = " faults installed";
 const ASSERTION: &str = "assertion ";
+const OPTION: &str = "option ";
 const THRESHOLD: &str = "threshold: ";
 /// Names of the settings that hold a [`ShrinkSummary`], in their stored order.
 const SHRINK_SETTINGS: [&str; 5] = ["shrunk by", "shrunk from", "shrunk faults", "needs", "fails"];
@@ -161,6 +162,19 @@ impl ExitRecord {
     /// Whether the node's machine was lost.
     pub fn is_loss(&self) -> bool {
         self.status.starts_with(ExitRecord::LOST)
+    }
+}
+
+#[doc(hidden)]
+impl Setting {
+    /// Name of the setting that holds this option.
+    pub fn name_of_option(option: &str) -> String {
+        format!("{OPTION}{option}")
+    }
+
+    /// Option that this setting holds; `None` for another flag.
+    pub fn option(&self) -> Option<&str> {
+        self.name.strip_prefix(OPTION)
     }
 }
 

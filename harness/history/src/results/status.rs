@@ -1,6 +1,6 @@
 //! Result of a run or a command, and the one ranking of results.
 
-use crate::{RunLine, RunResult, RunState, Trial, Verdict, View};
+use crate::{RunResult, RunState, Trial, Verdict, View};
 
 /// Result of a run or a command. Exit codes, pages, batches and campaigns all map from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,18 +85,7 @@ impl Status {
         RunResult::of(trial).status(View::ALONE)
     }
 
-    /// Status of a run of which only the summary is left. Its exit code can show failures that
-    /// happened after the verdict: a full disk, a panic or an interrupt.
-    pub fn of_line(line: &RunLine) -> Status {
-        let afterwards = match Status::of_code(line.exit) {
-            Status::Invalid | Status::Unknown => Status::Valid,
-            other => other,
-        };
-        let status = Status::of(line.verdict, line.state).merge(afterwards);
-        if line.missed_thresholds.is_empty() { status } else { status.merge(Status::Threshold) }
-    }
-
-    pub(super) fn of(verdict: Verdict, state: RunState) -> Status {
+    pub(crate) fn of(verdict: Verdict, state: RunState) -> Status {
         let of_verdict = match verdict {
             Verdict::Valid => Status::Valid,
             Verdict::Unknown => Status::Unknown,

@@ -4,8 +4,6 @@ use tribunal_cluster::DISK_IS_FULL;
 use tribunal_engine::RunSummary;
 use tribunal_history::Finding;
 
-/// Text between the status of an exit and the last lines of the process.
-const BEFORE_LINES: &str = "; its last lines:\n";
 /// Ends of the statuses of a process that the kernel ended for a mistake. A container has 128 plus
 /// the number of the signal.
 const FAULT_STATUSES: [&str; 8] = [
@@ -19,22 +17,14 @@ const FAULT_STATUSES: [&str; 8] = [
     "exit status 132",
 ];
 
-/// Parts of the `detail` of a node's exit.
-pub(crate) struct ExitText<'a> {
-    pub(crate) status: &'a str,
-    pub(crate) last_lines: &'a str,
+/// Whether a process with this status had no chance to say why it ends.
+pub(crate) fn is_sudden(status: &str) -> bool {
+    FAULT_STATUSES.iter().any(|it| status.ends_with(it))
 }
 
-impl<'a> ExitText<'a> {
-    pub(crate) fn of(detail: &'a str) -> ExitText<'a> {
-        let (status, last_lines) = detail.split_once(BEFORE_LINES).unwrap_or((detail, ""));
-        ExitText { status, last_lines }
-    }
-
-    /// Whether the process had no chance to say why it ends.
-    pub(crate) fn is_sudden(&self) -> bool {
-        FAULT_STATUSES.iter().any(|it| self.status.ends_with(it))
-    }
+/// Whether a process with this status has called `abort`.
+pub(crate) fn is_abort(status: &str) -> bool {
+    status.ends_with("SIGABRT") || status.ends_with("exit status 134")
 }
 
 /// Whether a node has ended because the machine's disk was full.

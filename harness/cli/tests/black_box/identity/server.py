@@ -40,6 +40,8 @@ def misbehave() -> None:
         raise OSError("torn")
     if "segfault" in bugs:
         ctypes.string_at(0)
+    if "abort" in bugs:
+        os.abort()
 
 
 def step(kind: str, key: Any, value: Any) -> Any:

@@ -12,6 +12,7 @@ use tribunal_history::anomalies::{
     Anomaly, COUNT_TOO_HIGH, COUNT_TOO_LOW, DUPLICATE_APPEND, LOST_ELEMENT, LOST_WRITE,
     NOT_LINEARIZABLE, REMOVED_ELEMENT, STALE_READ, VALUE_FROM_NOWHERE,
 };
+use tribunal_history::extent::read_with_gap;
 use tribunal_history::properties::{LINEARIZABLE, NOTHING_INVENTED, Property, SearchMethod};
 use tribunal_history::{Amendment, Call, Finding, Function, NodeEvent, NodeState, Record, Verdict};
 
@@ -203,13 +204,33 @@ impl<'a> HiddenSearch<'a> {
             _ if checker.name() != LINEARIZABLE => self.take_answers_back(key.clone()),
             // Without the reads, one check gets past any number of stale ones.
             _ => self.take_answers_back(key.changes_and(None)).or_else(|| {
-                // A read of a register shows a current, an old or an invented value, and no more.
-                match self.ignores_staleness && !self.has_appends {
-                    true => Hidden::Nothing,
-                    false => self.take_answers_back(key.clone()),
+                match (self.ignores_staleness, self.has_appends) {
+                    // A read of a register shows a current, an old or an invented value.
+                    (true, false) => Hidden::Nothing,
+                    (true, true) => {
+                        self.lost_append(key).or_else(|| self.take_answers_back(key.clone()))
+                    }
+                    (false, _) => self.take_answers_back(key.clone()),
                 }
             }),
         }
+    }
+
+    /// An append that a read lacks between two others. The checker calls that a stale read, but no
+    /// older state had this text, and a later put leaves the final reads nothing to show.
+    fn lost_append(&self, key: &Excerpt) -> Hidden {
+        let history = &key.record.history;
+        let calls = history.calls();
+        let Search { checker, budget, .. } = *self.search;
+        let proof = read_with_gap(&calls, history.values())
+            .and_then(|read| key.changes_and(Some(read)).check(checker, budget))
+            .filter(|it| it.verdict == Verdict::Invalid);
+        let loss = proof.map(|proof| Finding {
+            anomaly: LOST_WRITE.to_owned(),
+            summary: format!("{} lost an acknowledged append, but kept later ones", proof.subject),
+            ..proof
+        });
+        self.first_wanted(loss.into_iter().collect())
     }
 
     /// Takes back the answer behind each unwanted violation, until none is left.

@@ -47,6 +47,17 @@ fn an_allowed_stale_read_hides_no_other_class_on_any_key() {
 }
 
 #[test]
+fn an_allowed_stale_read_hides_no_append_that_is_lost_between_others() {
+    for (read, expected) in [("a,b,", None), ("a,c,", Some("lost write"))] {
+        let calls = format!(
+            r#"put 0 "a,"; append 0 "b,"; append 0 "c,"; get 0 "{read}"; put 0 "d," | get 0 "d,""#
+        );
+        let sorted = judged("kv-append", level("linearizable", &[], &["stale read"]), &calls);
+        assert_eq!(failures(&sorted), Vec::from_iter(expected), "{read}");
+    }
+}
+
+#[test]
 fn a_hidden_counterexample_has_positions_of_the_whole_history() {
     let sorted = with_stale_reads(&format!("{STALE}; write 1 5; read 1 77 |"));
     let witness = sorted.findings[0].witness.as_ref().unwrap();

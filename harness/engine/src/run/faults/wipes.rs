@@ -4,8 +4,8 @@ use tribunal_history::{DiskFault, FaultFamily, Nanos, NodeId, PlannedKind, Targe
 
 use super::{FaultEntry, FaultTracker, Stage};
 
-/// Time without faults that a wiped node gets to hear from its peers. They may tell it that it has
-/// lost data, and it may then stop.
+/// Time that a wiped node gets to hear from its peers. They may tell it that it has lost
+/// data, and it may then stop.
 const CONTACT_TIME: Nanos = Nanos::from_secs(1);
 
 impl FaultTracker {
@@ -28,14 +28,26 @@ impl FaultTracker {
                 && !self.has_overcome(node, entry)
         });
         let wipes: Vec<_> = wipes.map(|entry| (entry.record.planned.id, node, now)).collect();
-        let is_recent = |entry: &FaultEntry| {
-            entry.is_in_force() || entry.record.healed.is_some_and(|it| now < it + CONTACT_TIME)
-        };
-        if wipes.is_empty() || self.entries.iter().any(is_recent) {
+        if wipes.is_empty() || !self.has_had_contact(node, now) {
             return false;
         }
         self.served_again.extend(wipes);
         true
+    }
+
+    /// Whether the recent faults have spared the node, all links, and a peer if it has any.
+    fn has_had_contact(&self, node: NodeId, now: Nanos) -> bool {
+        let is_recent = |entry: &&FaultEntry| {
+            entry.is_in_force() || entry.record.healed.is_some_and(|it| now < it + CONTACT_TIME)
+        };
+        let recent: Vec<_> =
+            self.entries.iter().filter(is_recent).flat_map(|it| &it.record.resolved).collect();
+        let is_spared = |node: &NodeId| recent.iter().all(|fault| !fault.nodes.contains(node));
+        let group = self.topology.group_of(node).map_or(&[][..], |group| &group.nodes);
+        let mut peers = group.iter().filter(|it| **it != node).peekable();
+        recent.iter().all(|fault| fault.links.is_empty())
+            && is_spared(&node)
+            && (peers.peek().is_none() || peers.any(is_spared))
     }
 
     /// Refuses a wipe of a node that is still starting after the last one. It would wait for that

@@ -85,7 +85,7 @@ pub(super) fn unreadable(error: impl Display) -> Failure {
 fn description(trial: &Trial, mask: &Mask) -> Value {
     let mut trial = Trial { logs: Vec::new(), commands: Vec::new(), ..trial.clone() };
     for setting in &mut trial.settings {
-        let option = setting.name.strip_prefix("option ");
+        let option = setting.option();
         if mask.options.iter().any(|name| Some(name.as_str()) == option)
             || SiteSettings::cluster_of(&setting.name).is_some()
         {

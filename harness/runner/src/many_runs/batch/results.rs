@@ -14,6 +14,7 @@ use crate::observer::interrupts::InterruptCounter;
 use crate::one_run::settings::{FullStatus, counts};
 use crate::one_run::store::batch_folder;
 use crate::one_run::store::batch_folder::Document;
+use crate::released::batch_file::UNFINISHED;
 
 /// Result of a batch.
 pub struct EndedBatch {
@@ -59,7 +60,7 @@ impl RunningBatch<'_> {
     /// count as a pass.
     pub(super) fn write_so_far(&mut self) {
         let (ran, asked) = (self.ran(), self.series.count);
-        let words = format!("{ran} of {asked} runs so far; the batch is running or was killed");
+        let words = format!("{ran} of {asked} runs so far; the batch is {UNFINISHED}");
         self.batch.gap = Some(Gap { words, is_failure: false });
         self.write();
     }

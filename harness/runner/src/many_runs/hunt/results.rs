@@ -20,6 +20,7 @@ use crate::many_runs::evidence::Policy;
 use crate::one_run::run::run_log;
 use crate::one_run::settings::FullStatus;
 use crate::one_run::store::batch_folder::{Document, replace};
+use crate::released::batch_file::UNFINISHED;
 
 pub(super) const VERSION: u32 = 1;
 pub(super) const PAGE: &str = "index.html";
@@ -98,7 +99,7 @@ impl RunningHunt<'_> {
     /// If a file cannot be written.
     pub(super) fn save(&mut self) -> Result<(), Failure> {
         let made = self.report.runs.made;
-        let missing = format!("{made} runs so far; the hunt is running or was killed");
+        let missing = format!("{made} runs so far; the hunt is {UNFINISHED}");
         let report = self.full_report(Some((missing, Status::Unknown)));
         self.write(&report)
     }

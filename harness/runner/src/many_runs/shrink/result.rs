@@ -204,10 +204,7 @@ impl Reduced {
     /// Updates the settings that shrinking may have changed, and adds its results.
     fn restate(&mut self, summary: ShrinkSummary) {
         let (plan, settings) = (&self.run.trial.plan, &mut self.run.trial.settings);
-        let is_gone = |name: &str| {
-            name.strip_prefix("option ").is_some_and(|option| !plan.options.contains_key(option))
-        };
-        settings.retain(|setting| !is_gone(&setting.name));
+        settings.retain(|it| it.option().is_none_or(|option| plan.options.contains_key(option)));
         let mut changed = vec![
             ("nodes", plan.nodes.to_string()),
             ("seed", plan.seed.to_string()),

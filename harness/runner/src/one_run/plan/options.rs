@@ -60,7 +60,7 @@ pub(super) fn options(
             return Err(usage(format!("--option {name}={value} is not possible"), reason));
         }
         let origin = origins.get(name).copied().unwrap_or("plan").to_owned();
-        let setting = Setting { name: format!("option {name}"), value: value.clone(), origin };
+        let setting = Setting { name: Setting::name_of_option(name), value: value.clone(), origin };
         sources.decided.push(setting);
     }
     require_timeouts(&options)?;

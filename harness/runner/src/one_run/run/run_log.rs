@@ -133,8 +133,8 @@ fn repeat(context: &Context, settings: &Settings, trial: &Trial) -> String {
             || settings.origins.gave(setting) && keys::is_repeated(&setting.name)
     };
     for setting in trial.settings.iter().filter(is_given) {
-        match setting.name.split_once(' ') {
-            Some(("option", name)) => flag("option", &format!("{name}={}", setting.value)),
+        match setting.option() {
+            Some(name) => flag("option", &format!("{name}={}", setting.value)),
             _ if setting.name == "bug" => {
                 setting.value.split(',').for_each(|bug| flag("bug", bug));
             }

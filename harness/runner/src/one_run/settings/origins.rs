@@ -94,7 +94,7 @@ impl Origin {
     /// Position at which the message of an error names this value; `None` if it does not.
     fn place_in(&self, message: &str) -> Option<usize> {
         let (key, Setting { name, value, .. }) = (self.key.name, &self.setting);
-        let mut forms = match name.strip_prefix("option ") {
+        let mut forms = match self.setting.option() {
             Some(option) => {
                 vec![format!("{name} "), format!("{name}="), format!("option '{option}'")]
             }

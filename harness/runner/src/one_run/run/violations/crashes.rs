@@ -7,19 +7,22 @@ use std::ops::RangeInclusive;
 use tribunal_checkers::{Budget, Checker, NoCrash};
 use tribunal_engine::{RunFolder, set_expected_apart};
 use tribunal_history::known::Signature;
-use tribunal_history::{Finding, LogMatch, Nanos, NodeEvent, NodeId, NodeState, Record};
+use tribunal_history::{ExitText, Finding, LogMatch, Nanos, NodeEvent, NodeId, NodeState, Record};
 
 use super::crash_report::{CrashReport, is_common};
 use super::{JudgedRun, Violation};
-use crate::released::exit_text::{ExitText, has_reason, status_and_line};
+use crate::released::exit_text::{has_reason, is_abort, is_sudden, status_and_line};
 
 /// Longest time between a line about a crash and the exit, in either order: a line may arrive after
 /// the news of the exit.
 const DYING_TIME: Nanos = Nanos::from_secs(2);
+/// Longest time between the line in which a program says why it aborts, and its exit.
+const ABORTING_TIME: Nanos = Nanos::from_millis(100);
 
 struct Exit<'a> {
     finding: Finding,
     node: NodeId,
+    time: Nanos,
     text: ExitText<'a>,
     /// Times of the lines that may be about it.
     times: RangeInclusive<Nanos>,
@@ -84,6 +87,7 @@ fn exit<'a>(event: &'a NodeEvent, record: &Record) -> Option<Exit<'a>> {
     Some(Exit {
         finding: judged(&Record { node_events: vec![event.clone()], ..Record::default() }),
         node: *node,
+        time: *time,
         text: ExitText::of(detail),
         times: around(*time, *node, record),
     })
@@ -154,16 +158,19 @@ impl Exit<'_> {
     }
 
     fn describe(&self, folder: Option<&RunFolder>, signature: &mut Signature) {
-        let report = match folder.and_then(|it| self.best_stream(it)) {
-            Some(stream) => stream.report,
-            None => CrashReport::of(self.text.last_lines.lines()),
+        let (report, last_line_at) = match folder.and_then(|it| self.best_stream(it)) {
+            Some(stream) => (stream.report, stream.ended),
+            None => (CrashReport::of(self.text.last_lines.lines()), None),
         };
         let status = self.text.status;
         // A line from before a segmentation fault is about something else.
-        let reason =
-            report.last_line().filter(|_| !self.text.is_sudden() && !report.ends_routinely());
+        let reason = report.last_line().filter(|_| !is_sudden(status) && !report.ends_routinely());
         let words = report.message().or_else(|| reason.map(|line| format!("{status}: {line}")));
-        signature.needs_place = words.as_deref().map_or(!has_reason(status), is_common);
+        // Such a line stays in the message, which must not depend on the machine's speed.
+        let is_old = last_line_at.is_some_and(|it| it + ABORTING_TIME < self.time);
+        let may_be_unrelated = is_abort(status) && is_old && report.message().is_none();
+        signature.needs_place =
+            may_be_unrelated || words.as_deref().map_or(!has_reason(status), is_common);
         signature.message = words.or_else(|| Some(status.to_owned()));
         signature.released_message = Some(status_and_line(&self.finding).to_owned());
         signature.place = report.place();

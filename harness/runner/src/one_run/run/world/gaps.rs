@@ -34,8 +34,8 @@ pub(super) fn note(gaps: &[Gap], folder: &RunFolder, output: &mut RunOutput) {
     }
 }
 
-/// Gaps for the refusals after which a node soon logged a fatal line. The world sees only the end of
-/// a whole process, but one thread can fail alone.
+/// Gaps for the refusals after which a node soon logged a fatal line. The world sees only the end
+/// of a whole process, but one thread can fail alone.
 fn before_fatal_lines(gaps: &[Gap], folder: &RunFolder) -> Vec<Gap> {
     let refusals: Vec<&Gap> =
         gaps.iter().filter(|gap| gap.kind == GapKind::Refused && !gap.is_routine).collect();
@@ -81,7 +81,11 @@ fn for_crashes(gap: &Gap, output: &RunOutput) -> Option<Excuse> {
         HostId::CONTROLLER => None,
         HostId(number) => {
             let node = NodeId(number);
-            let until = served_after_restart(&output.record, node, gap.last);
+            // A node that outlives its failed process has done without it.
+            let until = match gap.is_failure {
+                true => Some(gap.last + REPORTING_TIME),
+                false => served_after_restart(&output.record, node, gap.last),
+            };
             Some(Excuse { node: Some(node), until, ..excuse })
         }
     }

@@ -1,6 +1,5 @@
 //! Parts of a store's files that lists of runs and batches need.
 
-use crate::one_run::store::report_name;
 use std::io;
 use std::sync::Arc;
 
@@ -11,8 +10,8 @@ use tribunal_history::{Nanos, Record, RunLine, RunState, Status as RunStatus, Tr
 use tribunal_reports::store_pages::{Status, Subject};
 use tribunal_reports::{CombinationName, Ending, run_line};
 
-/// End of the reason for missing runs while a batch has recorded no end.
-const UNFINISHED: &str = "running or was killed";
+use crate::one_run::store::report_name;
+use crate::released::batch_file;
 
 /// Parses a JSON file.
 pub(super) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
@@ -110,7 +109,7 @@ struct RunOfBatch {
 impl BatchFile {
     /// Whether the batch had not ended when it wrote the file.
     pub(super) fn is_unfinished(&self) -> bool {
-        self.missing.as_ref().is_some_and(|words| words.ends_with(UNFINISHED))
+        self.missing.as_deref().is_some_and(batch_file::is_unfinished)
     }
 
     /// Number of runs in the file, except the shrunk ones.
@@ -122,9 +121,8 @@ impl BatchFile {
     /// Number of passed simulations in a batch of the first release, which has no line for them in
     /// the log. It made all runs, unless a sentence such as `280 of 400 runs …` says otherwise.
     pub(super) fn unlogged_passes(&self) -> Option<u64> {
-        let of_asked = format!(" of {} runs", self.asked);
         let mut sentences = self.missing.iter().chain(&self.notes);
-        let made = sentences.find_map(|words| words.split_once(&of_asked)?.0.parse().ok());
+        let made = sentences.find_map(|words| batch_file::runs_made(words, self.asked));
         let passes = made.unwrap_or(self.asked).saturating_sub(self.runs.len() as u64);
         self.passed.is_none().then_some(passes)
     }
