@@ -19,6 +19,10 @@ pub(crate) async fn create(
 ) -> Result<String, Error> {
     if let Some(assertions) = assertions {
         let ((folder, added), mut body) = (assertions.mount(env), body.clone());
+        let user = body.user.as_deref().and_then(|it| it.split(':').next()?.parse().ok());
+        if let Some(user) = user {
+            assertions.give_to_user(user);
+        }
         let added = added.iter().map(|(name, value)| format!("{name}={value}"));
         body.env.get_or_insert_default().extend(added);
         body.host_config.get_or_insert_default().mounts.get_or_insert_default().push(Mount {

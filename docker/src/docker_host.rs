@@ -399,6 +399,10 @@ impl Host for DockerHost {
         check_agents(fault, &self.abilities, AGENT_HOST)
     }
 
+    fn bypasses(&self) -> Vec<tribunal_cluster::Bypass> {
+        tribunal_cluster::Bypass::in_shared_folder(&self.options.ledger)
+    }
+
     fn sweep(&mut self) -> BoxFuture<'_, Vec<String>> {
         Box::pin(async move {
             let Some(engine) = &self.engine else { return Vec::new() };

@@ -45,6 +45,7 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
             args.system.as_deref(),
         )?,
         flags,
+        allows: args.allows.clone(),
         limit,
         states,
         bytes,

@@ -1,7 +1,7 @@
 //! Files in which programs report their assertions, in the format of the Antithesis SDK.
 //!
-//! Each start of a program gets a new regular file, because the SDK for Go empties its file and
-//! refuses a pipe. `docs/design/assertion-rules.md` has the rules. These items may change in any
+//! Each start of a program gets a new regular file, because some SDKs empty their file and
+//! refuse a pipe. `docs/design/assertion-rules.md` has the rules. These items may change in any
 //! release.
 
 mod followed_file;
@@ -40,9 +40,16 @@ const FOLDER: &str = "assertion-files";
 
 type Variables = Vec<(String, String)>;
 
-/// Whether the SDK for Python has printed this line on standard output. An empty one follows.
+/// Whether the SDK for Python or TypeScript has printed this line on standard output. An empty one
+/// may follow.
 pub fn is_sdk_notice(line: &[u8]) -> bool {
     line.starts_with(b"Assertion output will be sent to: ")
+        || line.starts_with(b"Failed to load libvoidstar at ")
+}
+
+/// Whether this is the path of such a file.
+pub fn is_assertion_file(path: &Path) -> bool {
+    path.ends_with(FILE_NAME) && path.iter().any(|part| part == FOLDER)
 }
 
 /// Options of [`Assertions`].

@@ -144,6 +144,18 @@ pub trait Cluster: Send {
         Vec::new()
     }
 
+    /// Paths between the nodes that no fault of a link reaches. Call it while the nodes run.
+    #[doc(hidden)]
+    fn bypasses(&self) -> Vec<crate::Bypass> {
+        Vec::new()
+    }
+
+    /// Lines that the own faults with a drawn argument have chosen.
+    #[doc(hidden)]
+    fn chosen_arguments(&self) -> std::collections::BTreeMap<FaultId, String> {
+        std::collections::BTreeMap::new()
+    }
+
     /// Calls of the nodes that could explain a violation. One of the obstacles names them.
     #[doc(hidden)]
     fn gaps(&self) -> Vec<crate::Gap> {

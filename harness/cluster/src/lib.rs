@@ -7,6 +7,7 @@ mod active_faults;
 #[doc(hidden)]
 pub mod assertions;
 mod boot_id;
+mod bypass;
 #[doc(hidden)]
 pub mod child_guard;
 mod clean;
@@ -53,6 +54,8 @@ pub mod tasks;
 mod this_program;
 
 pub use active_faults::{ActiveFaults, LinkState, NodeOutage, Transition};
+#[doc(hidden)]
+pub use bypass::{Bypass, BypassPath};
 pub use clean::{CleanReport, clean, end_orphans, ledgers};
 pub use cluster::{BoxFuture, Cluster, DriverEvents, HostState, SpecFn, Unsupported};
 pub use command::{Command, Entry};

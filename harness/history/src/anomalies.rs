@@ -65,6 +65,7 @@ pub const ANOMALIES: &[Anomaly] = &[
     Anomaly { concerns_data: false, ..ordinary(FAILED_ASSERTION) },
     Anomaly { concerns_data: false, ..ordinary(FAILED_CHECK) },
     Anomaly { concerns_data: false, ..ordinary(FAILED_COMMAND) },
+    Anomaly { concerns_data: false, ..ordinary(UNAVAILABLE) },
     Anomaly { is_about_the_end: true, ..ordinary(COPIES_DIFFER_IN_THE_END) },
     Anomaly { is_about_the_end: true, ..ordinary(DIFFERENT_LEADERS_IN_THE_END) },
     Anomaly { is_about_the_end: true, ..ordinary(WRONG_FINAL_COUNT) },

@@ -15,6 +15,9 @@ const OTHER_WORDS: &str = "file path dir method mode type plugin converter enabl
 /// Values that are a choice, as in `ALLOW_EMPTY_PASSWORD=yes`.
 const SWITCHES: &str = "yes no true false on off 0 1 none";
 
+/// Characters after which a word begins.
+const BEFORE_WORD: [char; 6] = [' ', '\n', '=', '"', '\'', WORD_END];
+
 /// Programs, each with its short flag for a password.
 const SHORT_FLAGS: [(&str, &str); 7] = [
     ("redis-cli", "-a"),
@@ -71,6 +74,8 @@ pub fn find_passwords(text: &str) -> Vec<Range<usize>> {
             value.filter(|it| is_secret_name(name, &text[it.clone()]))
         } else if start == 0 && !text.contains("@sha256") && !text.contains("://") {
             in_address(text, 0)
+        } else if text[at..].starts_with(':') && text[..start].ends_with(BEFORE_WORD) {
+            in_bare_address(text, start)
         } else {
             None
         };
@@ -90,6 +95,18 @@ fn in_address(text: &str, start: usize) -> Option<Range<usize>> {
     let address = text[start..].split(['/', ' ', '\n', ',', WORD_END]).next()?;
     let (user, _) = address.rsplit_once('@')?;
     Some(start + user.find(':')? + 1..start + user.len())
+}
+
+/// As [`in_address`], for a word without a scheme, which may also be an image or a port.
+fn in_bare_address(text: &str, start: usize) -> Option<Range<usize>> {
+    let end = text[start..].find(['"', '\'']).map_or(text.len(), |it| start + it);
+    let place = in_address(&text[..end], start)?;
+    let host = &text[place.end + 1..];
+    // Redis writes `HOST:PORT@BUS-PORT`.
+    let is_port = |word: &str| word.parse::<u16>().is_ok();
+    let are_ports = is_port(&text[place.clone()])
+        && host.split([' ', ',', '\n', '"', WORD_END]).next().is_some_and(is_port);
+    (!host.starts_with("sha256:") && !are_ports).then_some(place)
 }
 
 /// The next word or quoted text.
@@ -114,6 +131,8 @@ mod tests {
             "postgres://me:s3@é@db:5432/shop",
             "redis://:s3@é@db",
             "root:s3@é@tcp(db:3306)/shop",
+            "mysqlsh\0--uri\0root:s3@é@db:3306\0",
+            "sh -c 'mysqlsh --uri=root:s3@é@db' && run db:8@sha256:ab --peer db:6379@16379",
             "Server=db;Password=s3@é;Port=1",
             "jdbc:mysql://db/shop?user=me&password=s3@é&ssl=0",
             "redis-server\0--requirepass\0s3@é\0--port\x001\0",

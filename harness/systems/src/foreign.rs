@@ -212,6 +212,12 @@ pub trait Callers: Debug + Send + Sync {
     /// Client of this process, connected to `node` at `endpoint`.
     fn caller(&self, process: ProcessId, node: NodeId, endpoint: SocketAddr) -> Box<dyn Caller>;
 
+    /// Number of the clients' programs that hung, and were replaced.
+    #[doc(hidden)]
+    fn replaced(&self) -> u64 {
+        0
+    }
+
     /// Ends the processes that the clients started, and returns the clients' errors. These are
     /// errors of the harness: a client that does not follow its protocol shows nothing about the
     /// system.

@@ -17,6 +17,8 @@ pub struct Ending {
     pub failure: Option<String>,
     /// Things that the world did not model, in the order of their first occurrence.
     pub gaps: Vec<Gap>,
+    /// Unix sockets through which one node has reached another.
+    pub bypasses: BTreeSet<tribunal_cluster::Bypass>,
     /// Number of calls in the trace.
     pub calls: u64,
     /// Digest of these calls.

@@ -90,7 +90,11 @@ impl Partitions {
         let installed = || faults.iter().filter(|fault| fault.fate == Fate::Installed);
         let mut cuts =
             installed().filter(|fault| fault.family == FaultFamily::Partition).peekable();
-        let Some(first) = cuts.peek().and_then(|cut| cut.began) else { return all };
+        // Sides that could still talk did not have to give up anything.
+        let is_leaky =
+            trial.gates.iter().any(|it| it.kind() == tribunal_history::GateKind::Separated);
+        let first = cuts.peek().and_then(|cut| cut.began).filter(|_| !is_leaky);
+        let Some(first) = first else { return all };
         let calls = record.history.calls();
         let ages = match record.history.has_own_object() {
             true => vec![None; calls.len()],

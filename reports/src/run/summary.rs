@@ -27,6 +27,9 @@ use crate::violation::cause::Cause;
 use crate::violation::decisive_pair::decisive_pair;
 use crate::violation::text_counterexample::TextCounterexample;
 
+/// Largest number of remarks, and largest length of one.
+const REMARKS_MAX: usize = 5;
+const REMARK_CHARS_MAX: usize = 400;
 /// Number of characters that are shown of the end of a long error.
 const ERROR_END: usize = 160;
 /// Maximum number of further violations below the sentence. The table of properties has the rest.
@@ -103,7 +106,8 @@ impl Summary {
                 trial
                     .health
                     .iter()
-                    .filter(|it| it.kind() != GateKind::Exercised && !is_grade(it))
+                    .filter(|it| !matches!(it.kind(), GateKind::Exercised | GateKind::Remark))
+                    .filter(|it| !is_grade(it))
                     .filter(|it| !is_of_comparison(&it.name) && !assertions::shows(it))
                     .map(health),
                 "health checks",
@@ -134,6 +138,11 @@ impl Summary {
         summary.paragraph.extend(crate::known::sentences(trial));
         summary.add_exercised(trial);
         summary.paragraph.extend(assertions::sentences(trial));
+        let remarks = trial.health.iter().filter(|it| it.kind() == GateKind::Remark);
+        let sentence = |it: &tribunal_history::Check| {
+            crate::text::capitalised(&clean(&it.figure, REMARK_CHARS_MAX)) + "."
+        };
+        summary.paragraph.extend(remarks.take(REMARKS_MAX).map(sentence));
         summary.add_reach_of_cuts(trial, record);
         summary.paragraph.extend(super::wipes::sentence(trial, record));
         summary.add_measurements(trial);

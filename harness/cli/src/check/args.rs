@@ -7,7 +7,8 @@ use tribunal_history::reading::Written;
 use tribunal_runner::unstable::keys::default_number;
 
 /// Flags that only built-in models have.
-const BUILT_IN: [&str; 7] = [
+const BUILT_IN: [&str; 8] = [
+    "allows",
     "model",
     "consistency_model",
     "infer",
@@ -77,6 +78,9 @@ pub(crate) struct CheckArgs {
     /// Set an option of the model, as permits=3; `tribunal list models` lists them
     #[arg(long = "option", value_name = "NAME=VALUE")]
     pub options: Vec<String>,
+    /// Accept this anomaly, as 'stale read', and search behind it for others; may be repeated
+    #[arg(long = "allow", value_name = "ANOMALY", conflicts_with_all = ["window", "keys_finish"])]
+    pub allows: Vec<String>,
     /// Split the values in files, `[k v]`, into key and value.
     #[arg(long)]
     pub keyed: bool,
@@ -115,7 +119,7 @@ pub(crate) struct CheckArgs {
 impl CheckArgs {
     /// Value of `--window`. A report shows all operations, unless a flag asks to drop some.
     pub(super) fn window(&self) -> u64 {
-        let keeps_all = self.report.is_some() && !self.keys_finish;
+        let keeps_all = self.report.is_some() && !self.keys_finish || !self.allows.is_empty();
         self.window.unwrap_or(if keeps_all { 0 } else { default_number("window") })
     }
 }

@@ -15,6 +15,7 @@ mod disk_verdicts;
 mod docker;
 #[path = "../ended/mod.rs"]
 mod ended;
+mod evidence;
 mod excuses;
 mod explore;
 mod fault_times;

@@ -17,6 +17,11 @@ const PART_BYTES: u64 = 128 << 10;
 /// Number of bytes before the position that show whether a program has begun the file again.
 const TAIL_BYTES: usize = 4 << 10;
 
+/// Mode of a new file. The SDK for C++ changes it.
+const MODE: u32 = 0o666;
+/// Size of the buffer of the C library, or a divisor of it.
+const BUFFER_BYTES: u64 = 4 << 10;
+
 pub(super) struct FollowedFile {
     file: File,
     writer: Writer,
@@ -31,6 +36,12 @@ pub(super) struct FollowedFile {
     lines_read: u64,
     /// Whether Tribunal has killed its program.
     pub(super) is_killed: bool,
+    /// Whether a program has opened it.
+    pub(super) was_opened: bool,
+    /// Whether a program has opened it for writing, and closed it again.
+    pub(super) was_closed: bool,
+    /// Whether its program is that of a node, and has not ended.
+    pub(super) is_of_running_node: bool,
 }
 
 impl FollowedFile {
@@ -39,7 +50,7 @@ impl FollowedFile {
         // If one stays, the next call fails.
         let _ = fs::remove_file(path);
         let file = File::create_new(path)?;
-        file.set_permissions(Permissions::from_mode(0o666))?;
+        file.set_permissions(Permissions::from_mode(MODE))?;
         let (position, tail, line, is_skipping, bytes_read, lines_read) = Default::default();
         Ok(FollowedFile {
             file,
@@ -51,6 +62,9 @@ impl FollowedFile {
             bytes_read,
             lines_read,
             is_killed: false,
+            was_opened: false,
+            was_closed: false,
+            is_of_running_node: false,
         })
     }
 
@@ -65,11 +79,30 @@ impl FollowedFile {
     /// Reads the rest, including a last line without an end.
     pub(super) fn finish(mut self, tally: &mut Tally) -> Writer {
         while self.read_part(tally) {}
+        self.doubt_silence(tally);
         self.end_line(if self.is_killed { LineEnd::Killed } else { LineEnd::Torn }, tally);
         if self.file.metadata().is_ok_and(|it| it.nlink() == 0) {
             tally.doubt(&self.writer, "was removed or replaced; append to it instead");
         }
         self.writer
+    }
+
+    /// Notes a flaw if a program has opened the file, and its lines may not have arrived.
+    fn doubt_silence(&self, tally: &mut Tally) {
+        let has_other_mode = self.file.metadata().is_ok_and(|it| it.mode() & 0o777 != MODE);
+        let is_empty = self.bytes_read == 0;
+        let ends_with_buffer = !self.line.is_empty() && self.position.is_multiple_of(BUFFER_BYTES);
+        if has_other_mode && (is_empty || ends_with_buffer) {
+            let what = "was opened by an SDK that keeps its lines in a buffer; use the SDK for C++ \
+                        0.5.1 or newer";
+            tally.doubt(&self.writer, what);
+        } else if is_empty && self.was_closed && self.is_of_running_node {
+            let what = "was opened and closed without a line, as by the SDK for C++ if its user does \
+                        not own the file; run Tribunal as that user, or for Docker as root";
+            tally.doubt(&self.writer, what);
+        } else if is_empty && self.was_opened && self.is_of_running_node {
+            tally.warn(&self.writer, "was opened, but no line has arrived");
+        }
     }
 
     fn try_read_part(&mut self, tally: &mut Tally) -> io::Result<bool> {
@@ -88,7 +121,7 @@ impl FollowedFile {
         let Some(new) = bytes[..count].strip_prefix(&self.tail[..]) else {
             tally.warn(
                 &self.writer,
-                "was overwritten, as by a second Go program; lines may be lost",
+                "was overwritten, as by a second program with an SDK; lines may be lost",
             );
             self.end_line(LineEnd::Torn, tally);
             (self.position, self.tail, self.is_skipping) = (0, Vec::new(), false);

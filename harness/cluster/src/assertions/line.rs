@@ -9,6 +9,9 @@ use tribunal_history::assertions::AssertionKind;
 pub(super) const LINE_BYTES_MAX: usize = 1 << 20;
 pub(super) const KEY: &str = "antithesis_assert";
 
+/// Assertion about its own build that the SDK for Go reports at each start. It works without cgo.
+const GO_NOTICE: &str = "Go application under test compiled with CGO enabled";
+
 /// Reason why a line ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LineEnd {
@@ -51,7 +54,7 @@ struct Fields {
     assert_type: AssertType,
     must_hit: bool,
     hit: bool,
-    condition: bool,
+    condition: Value,
     #[serde(default)]
     location: Value,
     #[serde(default)]
@@ -105,6 +108,10 @@ fn reported(text: &str) -> serde_json::Result<Option<Reported>> {
         return if has_fields(text) { Err(Error::missing_field(KEY)) } else { Ok(None) };
     };
     let Fields { message, assert_type, must_hit, hit, condition, location, details } = fields;
+    if message == GO_NOTICE {
+        return Ok(None);
+    }
+    let condition = is_true(&condition)?;
     let (kind, result) = match (assert_type, must_hit) {
         (AssertType::Always, true) => (AssertionKind::Always, condition),
         (AssertType::Always, false) => (AssertionKind::AlwaysOrUnreachable, condition),
@@ -116,6 +123,22 @@ fn reported(text: &str) -> serde_json::Result<Option<Reported>> {
     let details = if is_empty { String::new() } else { details.to_string() };
     let (result, place) = (hit.then_some(result), place(&location));
     Ok(Some(Reported { message, kind, result, place, details }))
+}
+
+/// Truth of a condition. The SDK for Python writes any value as it is, and judges it by this rule.
+fn is_true(condition: &Value) -> serde_json::Result<bool> {
+    Ok(match condition {
+        Value::Null => false,
+        Value::Bool(is_true) => *is_true,
+        Value::Number(number) => number.as_f64() != Some(0.0),
+        // A script has quoted its result.
+        Value::String(text) if text.eq_ignore_ascii_case("false") || text == "0" => {
+            return Err(Error::custom("`condition` is a text that looks false"));
+        }
+        Value::String(text) => !text.is_empty(),
+        Value::Array(items) => !items.is_empty(),
+        Value::Object(fields) => !fields.is_empty(),
+    })
 }
 
 /// Assertion whose details come last and cannot be read: they are cut, too deep, or have a `NaN`.

@@ -1,12 +1,12 @@
 //! Files of the programs and commands of one node.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use tribunal_history::NodeId;
 
-use super::{AssertionFile, Assertions, Variables, Writer, own_variable, variables};
+use super::{AssertionFile, Assertions, FILE_NAME, Variables, Writer, own_variable, variables};
 use crate::commands::NodeCommand;
 use crate::{NodeSpec, Secrets};
 
@@ -30,11 +30,14 @@ pub struct NodeAssertions {
     all: Assertions,
     node: NodeId,
     is_read: Arc<AtomicBool>,
+    /// Id of the user of its container.
+    user: Arc<OnceLock<u32>>,
 }
 
 impl NodeAssertions {
     pub(super) fn new(all: Assertions, node: NodeId) -> NodeAssertions {
-        let made = NodeAssertions { all, node, is_read: Arc::new(true.into()) };
+        let made =
+            NodeAssertions { all, node, is_read: Arc::new(true.into()), user: Arc::default() };
         if made.access() == NodeAccess::None {
             made.give_up("Tribunal does not start the nodes on this machine");
         }
@@ -65,6 +68,26 @@ impl NodeAssertions {
             {
                 env.extend(variables(&folder));
             }
+            self.all.reader().note_running(|it| it == folder, true);
+        }
+    }
+
+    /// Notes that the node's programs have ended, which closes their files.
+    pub(crate) fn note_end(&self) {
+        self.all.reader().note_running(|it| it.starts_with(self.folder()), false);
+    }
+
+    /// Gives the node's files to the user with this id, if the controller may. The SDK for C++
+    /// writes only to a file that its user owns.
+    pub fn give_to_user(&self, user: u32) {
+        self.user.get_or_init(|| user);
+        self.change_owner(&self.folder().join(program_folder(0)));
+    }
+
+    fn change_owner(&self, folder: &Path) {
+        if let Some(user) = self.user.get() {
+            // If this fails, the results say that nothing has arrived.
+            let _ = std::os::unix::fs::lchown(folder.join(FILE_NAME), Some(*user), None);
         }
     }
 
@@ -102,7 +125,10 @@ impl NodeAssertions {
 
     fn create(&self, folder: &Path, name: String, secrets: &[String], env: &Variables) -> bool {
         let writer = Writer { name, node: Some(self.node), secrets: Secrets::new(secrets) };
-        self.is_read.load(Ordering::Relaxed) && self.all.create(folder, writer, env)
+        let is_created =
+            self.is_read.load(Ordering::Relaxed) && self.all.create(folder, writer, env);
+        self.change_owner(folder);
+        is_created
     }
 
     fn access(&self) -> NodeAccess {

@@ -45,7 +45,9 @@ impl Reader {
     }
 
     pub(super) fn follow(&mut self, folder: &Path, file: FollowedFile) {
-        let add = |it: &Inotify| it.add_watch(&folder.join(FILE_NAME), AddWatchFlags::IN_MODIFY);
+        let kinds =
+            AddWatchFlags::IN_MODIFY | AddWatchFlags::IN_OPEN | AddWatchFlags::IN_CLOSE_WRITE;
+        let add = |it: &Inotify| it.add_watch(&folder.join(FILE_NAME), kinds);
         let watch = self.inotify.as_ref().and_then(|it| add(it).ok());
         if watch.is_none() {
             self.wake.notify_one();
@@ -57,6 +59,14 @@ impl Reader {
     pub(super) fn note_kill(&mut self, is_killed: impl Fn(&Path) -> bool) {
         for (folder, entry) in &mut self.files {
             entry.file.is_killed |= is_killed(folder);
+            entry.file.is_of_running_node &= !entry.file.is_killed;
+        }
+    }
+
+    /// Notes whether the programs of the files in these folders are those of a running node.
+    pub(super) fn note_running(&mut self, is_wanted: impl Fn(&Path) -> bool, is_running: bool) {
+        for (_, entry) in self.files.iter_mut().filter(|(folder, _)| is_wanted(folder)) {
+            entry.file.is_of_running_node = is_running;
         }
     }
 
@@ -80,6 +90,10 @@ impl Reader {
         let are_lost = events.iter().any(|it| it.mask.contains(AddWatchFlags::IN_Q_OVERFLOW));
         for Entry { file, watch, has_more } in self.files.values_mut() {
             let has_changed = watch.is_none_or(|watch| events.iter().any(|it| it.wd == watch));
+            let has =
+                |kind| events.iter().any(|it| Some(it.wd) == *watch && it.mask.contains(kind));
+            file.was_opened |= has(AddWatchFlags::IN_OPEN);
+            file.was_closed |= has(AddWatchFlags::IN_CLOSE_WRITE);
             *has_more = (*has_more || has_changed || are_lost) && file.read_part(&mut self.tally);
         }
         if !events.is_empty() || self.files.values().any(|it| it.has_more) {

@@ -1,7 +1,7 @@
 //! Faults of nodes that need their aims: own faults, slow nodes, and faults of one process.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -30,6 +30,8 @@ pub(super) struct AimedFaults {
     active: Arc<Mutex<ActiveFaults>>,
     /// Own faults that have begun, one entry for each target.
     conducts: Vec<Arc<Conduct>>,
+    /// Argument of each of these, also of those that have ended.
+    arguments: Vec<(FaultId, Arc<OnceLock<String>>)>,
     tasks: JoinSet<()>,
 }
 
@@ -46,6 +48,16 @@ impl AimedFaults {
     pub(super) fn recipe(&self, id: FaultId) -> Option<&FaultRecipe> {
         let name = self.aims.get(&id)?.own.as_ref()?;
         self.system.recipes.iter().find(|recipe| recipe.name == *name)
+    }
+
+    /// Argument of each fault, unless its targets have chosen different ones.
+    pub(super) fn chosen_arguments(&self) -> BTreeMap<FaultId, String> {
+        let all = self.arguments.iter().filter_map(|(id, line)| Some((*id, line.get()?.clone())));
+        let mut chosen: BTreeMap<_, _> = all.clone().collect();
+        for (id, line) in all {
+            chosen.retain(|other, kept| *other != id || *kept == line);
+        }
+        chosen
     }
 
     fn processes(&self, node: NodeId) -> &[Option<String>] {
@@ -115,11 +127,13 @@ impl AimedFaults {
         }
         for node in &fault.nodes {
             let supervisor = &running.supervisors[node];
+            let point = Failpoint::new(self.aims.get(&fault.id).and_then(|it| it.argument.clone()));
+            self.arguments.push((fault.id, Arc::clone(&point.line)));
             self.conducts.push(Arc::new(Conduct {
                 id: fault.id,
                 node: *node,
                 recipe: recipe.clone(),
-                point: Failpoint::new(self.aims.get(&fault.id).and_then(|it| it.argument.clone())),
+                point,
                 progress: Mutex::new(Progress::Unsure),
                 commands: Arc::clone(&supervisor.commands),
                 requests: supervisor.requests.downgrade(),

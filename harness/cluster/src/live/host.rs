@@ -49,6 +49,12 @@ pub trait Host: Send + Sync {
         Vec::new()
     }
 
+    /// See [`crate::Cluster::bypasses`].
+    #[doc(hidden)]
+    fn bypasses(&self) -> Vec<crate::Bypass> {
+        Vec::new()
+    }
+
     /// See [`crate::Cluster::has_idle_links`].
     fn has_idle_links(&self) -> bool {
         false

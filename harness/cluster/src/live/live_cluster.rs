@@ -197,6 +197,14 @@ impl<H: Host> Cluster for LiveCluster<H> {
             .collect()
     }
 
+    fn bypasses(&self) -> Vec<crate::Bypass> {
+        self.host.bypasses()
+    }
+
+    fn chosen_arguments(&self) -> std::collections::BTreeMap<FaultId, String> {
+        self.dispatcher.aimed.chosen_arguments()
+    }
+
     fn has_idle_links(&self) -> bool {
         self.host.has_idle_links()
     }

@@ -420,6 +420,7 @@ impl NodeSupervisor {
         let is_end_requested =
             current.is_end_requested && end.as_ref().is_ok_and(|end| end.is_killed);
         self.options.assertions.iter().filter(|_| is_end_requested).for_each(|it| it.note_kill());
+        self.options.assertions.iter().for_each(|it| it.note_end());
         let (mut blames_host, how) = match &end {
             Ok(end) => (current.blames_host(end), end.words.clone()),
             Err(error) => (true, format!("its end cannot be read: {error}")),

@@ -6,6 +6,7 @@
 //! run can affect have no proxy.
 
 mod addresses;
+mod bypass_watch;
 mod callers;
 pub(crate) mod child;
 mod evidence;

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use tribunal_history::{Check, Fault, FaultKind, GateKind, LinkEnd, LinkFault, NodeId, Seed};
 
 use super::addresses::Block;
+use super::bypass_watch::BypassWatch;
 use super::launch::ProcessLauncher;
 use super::links::ProxyLinks;
 use super::named_ports;
@@ -24,7 +25,7 @@ use crate::live::{Host, HostSetup, LiveCluster, LiveOptions, NodePlacement, quan
 use crate::message_network::{ClientPort, OpenNetwork, RoutedLinks, Router};
 use crate::observations::Observations;
 use crate::{
-    Addresses, BoxFuture, ClusterError, Ledger, MessageLatency, MessageNetwork, NamedPort,
+    Addresses, BoxFuture, Bypass, ClusterError, Ledger, MessageLatency, MessageNetwork, NamedPort,
     PortAddress, SystemPorts, Unsupported,
 };
 
@@ -85,6 +86,8 @@ pub struct ProcessHost {
     trees: Option<Arc<ProcessTrees>>,
     /// `None` unless named ports are behind proxies.
     udp: Option<UdpWatch>,
+    /// `None` unless several nodes have such ports.
+    bypass_watch: Option<Arc<BypassWatch>>,
     /// Router of the messages, which the links own.
     router: Weak<Router>,
     supervision: Option<Arc<dyn Supervision>>,
@@ -114,6 +117,7 @@ impl ProcessHost {
             network: None,
             trees: None,
             udp: None,
+            bypass_watch: None,
             router: Weak::new(),
             supervision,
         }
@@ -178,6 +182,14 @@ impl ProcessHost {
                     Network::direct(open, self.seed)
                 } else {
                     self.udp = Some(UdpWatch::new(named.clone()));
+                    if nodes > 1 {
+                        let watch = BypassWatch::start(named.clone(), Arc::clone(&trees));
+                        self.bypass_watch =
+                            Some(watch.map_err(|error| ClusterError::Environment {
+                                what: format!("cannot start a thread: {error}"),
+                                remedy: "end other programs, or raise `ulimit -u`".into(),
+                            })?);
+                    }
                     Network::open_named(open, nodes, self.seed, &trees)?
                 };
                 (network, None, named_addresses(&named, &ports.client, nodes))
@@ -323,6 +335,11 @@ impl Host for ProcessHost {
         self.hidden_senders().into_iter().chain(udp).collect()
     }
 
+    fn bypasses(&self) -> Vec<Bypass> {
+        let seen = self.bypass_watch.iter().flat_map(|watch| watch.bypasses());
+        seen.chain(Bypass::in_shared_folder(&self.ledger)).collect()
+    }
+
     fn report_sends(&self, to: &Observations) {
         self.network.iter().for_each(|network| network.report_sends(to));
         self.router.upgrade().into_iter().for_each(|router| router.report_sends(to));
@@ -334,6 +351,7 @@ impl Host for ProcessHost {
 
     fn sweep(&mut self) -> BoxFuture<'_, Vec<String>> {
         self.network = None;
+        self.bypass_watch = None;
         let (ledger, trees) = (Arc::clone(&self.ledger), self.trees.clone());
         Box::pin(async move {
             let swept = spawn_blocking(move || {

@@ -3,9 +3,11 @@
 //! A server that opens a connection for each request leaves thousands of them in the kernel's
 //! tables. Reading the tables for every new connection would take most of the processor's time.
 
+pub(super) mod lists;
+
 use std::io::{self, ErrorKind};
 use std::net::SocketAddrV4;
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsRawFd, OwnedFd};
 
 use nix::libc;
 use nix::sys::socket::{
@@ -48,27 +50,39 @@ fn inode_by(
 }
 
 fn ask(local: SocketAddrV4, remote: SocketAddrV4) -> io::Result<Vec<u8>> {
+    let diagnosis = send(&message(libc::NLM_F_REQUEST, &question(local, remote)))?;
+    let mut answer = [0; 512];
+    let length = recv(diagnosis.as_raw_fd(), &mut answer, MsgFlags::empty())?;
+    Ok(answer[..length].to_vec())
+}
+
+/// Sends a message to the kernel. Returns the socket on which it answers.
+fn send(message: &[u8]) -> io::Result<OwnedFd> {
     let diagnosis = socket(
         AddressFamily::Netlink,
         SockType::Datagram,
         SockFlag::SOCK_CLOEXEC,
         SockProtocol::NetlinkSockDiag,
     )?;
-    let question = question(local, remote);
-    sendto(diagnosis.as_raw_fd(), &question, &NetlinkAddr::new(0, 0), MsgFlags::empty())?;
-    let mut answer = [0; 512];
-    let length = recv(diagnosis.as_raw_fd(), &mut answer, MsgFlags::empty())?;
-    Ok(answer[..length].to_vec())
+    sendto(diagnosis.as_raw_fd(), message, &NetlinkAddr::new(0, 0), MsgFlags::empty())?;
+    Ok(diagnosis)
+}
+
+/// A question with its header.
+fn message(flags: i32, question: &[u8]) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(HEADER_BYTES + question.len());
+    bytes.extend(((HEADER_BYTES + question.len()) as u32).to_ne_bytes());
+    bytes.extend(SOCK_DIAG_BY_FAMILY.to_ne_bytes());
+    bytes.extend((flags as u16).to_ne_bytes());
+    // Sequence number and sender, which a single question does not need.
+    bytes.extend([0; 8]);
+    bytes.extend(question);
+    bytes
 }
 
 /// Request for the socket between these addresses: `inet_diag_req_v2` of `linux/inet_diag.h`.
 fn question(local: SocketAddrV4, remote: SocketAddrV4) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(HEADER_BYTES + QUESTION_BYTES);
-    bytes.extend(((HEADER_BYTES + QUESTION_BYTES) as u32).to_ne_bytes());
-    bytes.extend(SOCK_DIAG_BY_FAMILY.to_ne_bytes());
-    bytes.extend((libc::NLM_F_REQUEST as u16).to_ne_bytes());
-    // Sequence number and sender, which a single question does not need.
-    bytes.extend([0; 8]);
+    let mut bytes = Vec::with_capacity(QUESTION_BYTES);
     bytes.extend([libc::AF_INET as u8, libc::IPPROTO_TCP as u8, 0, 0]);
     // Sockets in every state.
     bytes.extend(u32::MAX.to_ne_bytes());

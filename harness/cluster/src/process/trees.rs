@@ -119,6 +119,20 @@ impl ProcessTrees {
         self.scan().into_iter().filter(|(_, owner)| *owner == node).map(|(it, _)| it.pid).collect()
     }
 
+    /// Adds the processes that nodes have started since the last search.
+    pub(super) fn find_new_processes(&self) {
+        self.scan();
+    }
+
+    /// Node of each socket that the processes seen so far have open, by inode.
+    pub(super) fn sockets_of_nodes(&self) -> BTreeMap<u64, NodeId> {
+        let members = self.lock().clone();
+        let owned = |(process, node): (Identity, NodeId)| {
+            sockets_of(process.pid).into_iter().map(move |inode| (inode, node))
+        };
+        members.into_iter().flat_map(owned).collect()
+    }
+
     /// Finds new processes of nodes, removes ended ones, and returns all living ones.
     fn scan(&self) -> BTreeMap<Identity, NodeId> {
         let mut members = self.lock();

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::anomalies::{FAILED_CHECK, FAILED_COMMAND, JOB_NEVER_ENDS};
+use tribunal_history::anomalies::{FAILED_CHECK, FAILED_COMMAND, JOB_NEVER_ENDS, UNAVAILABLE};
 use tribunal_history::properties::{FAILURE_DETECTOR, NO_CRASH, NOTHING_INVENTED, RECOVERY};
 use tribunal_history::{FaultRecord, Finding, Nanos, NodeId, Promise};
 
@@ -164,6 +164,7 @@ impl ViolationClass {
             (NO_CRASH, _) => ViolationClass::Crash,
             (RECOVERY, _) => ViolationClass::NoProgress,
             (FAILURE_DETECTOR, _) => ViolationClass::WrongTimeout,
+            _ if violation.anomaly == UNAVAILABLE => ViolationClass::MissedDeadline,
             _ if violation.anomaly == JOB_NEVER_ENDS => ViolationClass::EndlessJob,
             _ if [FAILED_COMMAND, FAILED_CHECK].contains(&violation.anomaly.as_str()) => {
                 ViolationClass::FailedCommand

@@ -53,6 +53,16 @@ pub enum Access {
 }
 
 impl Access {
+    /// Remark on the programs that hung.
+    pub(super) fn row_of_replaced(&self) -> Option<tribunal_history::Check> {
+        let Access::Callers(callers) = self else { return None };
+        let count = Some(callers.replaced()).filter(|count| *count > 0)?;
+        Some(tribunal_history::GateKind::Remark.row(format!(
+            "replaced {} that hung, whose operations count as info; let the client obey `timeout_ms`",
+            tribunal_cluster::quantity(count, "client program")
+        )))
+    }
+
     /// Ends the programs of the clients, and returns their errors.
     pub(super) async fn close(&self) -> Vec<String> {
         match self {

@@ -146,6 +146,14 @@ impl Cluster for Background {
         self.cluster.obstacles()
     }
 
+    fn bypasses(&self) -> Vec<tribunal_cluster::Bypass> {
+        self.cluster.bypasses()
+    }
+
+    fn chosen_arguments(&self) -> std::collections::BTreeMap<FaultId, String> {
+        self.cluster.chosen_arguments()
+    }
+
     fn timings(&self) -> Vec<(String, Nanos)> {
         self.cluster.timings()
     }

@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use tribunal_history::{Nanos, Phase, PhaseSpan, Plan, Record, TestFile};
+use tribunal_history::{Check, GateKind, Nanos, Phase, PhaseSpan, Plan, Record, TestFile};
 use tribunal_nemesis::NemesisInfo;
 use tribunal_systems::{Failover, SystemTimes};
 
@@ -59,6 +59,10 @@ pub struct Fitting {
     #[doc(hidden)]
     #[serde(default)]
     pub has_unwatched_files: bool,
+    /// Names of the system's test commands that do not run beside this run's client.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub omitted_commands: Vec<String>,
     /// Place where the run leaves its observations when it ends; `None` if it keeps none.
     #[doc(hidden)]
     #[serde(skip)]
@@ -68,6 +72,13 @@ pub struct Fitting {
 impl Fitting {
     pub(super) const fn stated_failover(&self) -> Option<Nanos> {
         if let Failover::After(time) = self.times.failover { Some(time) } else { None }
+    }
+
+    /// Remark on the commands that did not run.
+    pub(crate) fn row_of_omitted(&self) -> Option<Check> {
+        let names = self.omitted_commands.join(", ");
+        let text = format!("these commands did not run: {names}; choose them with --workload");
+        (!names.is_empty()).then(|| GateKind::Remark.row(text))
     }
 
     /// Writes into `plan` the faults and the length that the run had.

@@ -8,6 +8,8 @@ mod more_evidence;
 mod outage;
 mod sequences;
 
+use std::collections::BTreeSet;
+
 use tribunal_history::{Nanos, NodeId, Outcome, Role};
 use tribunal_nemesis::fitted_length;
 
@@ -51,6 +53,8 @@ pub(super) struct Pacer {
     has_aimed_at_leader: bool,
     /// Name of each fault that the run has added.
     added: Vec<String>,
+    /// Nodes without which the others have acknowledged a change.
+    pub(super) served_without: BTreeSet<NodeId>,
     /// What the run waits for, for the progress line.
     pub(super) waits_for: Option<String>,
 }
@@ -280,6 +284,8 @@ impl Pacer {
     /// Learns the system's times from a fault in force.
     fn measure(&mut self, outage: &Outage, installed: Nanos) {
         self.notice = self.notice.max(outage.noticed.map(|at| at.since(installed)));
+        self.served_without
+            .extend(outage.lost.iter().flatten().filter(|_| outage.first_change.is_some()));
         let gap = outage.first_change.map(|at| at.since(installed));
         let is_failover =
             |gap: &Nanos| outage.led > Some(installed) || outage.is_held && *gap >= GAP_MIN;

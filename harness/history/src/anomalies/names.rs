@@ -17,6 +17,8 @@ pub const FAILED_ASSERTION: &str = "failed assertion";
 pub const FAILED_CHECK: &str = "failed check";
 /// A command of the load has failed.
 pub const FAILED_COMMAND: &str = "failed command";
+/// A command of the load hangs, or finds the system unavailable, although no fault explains that.
+pub const UNAVAILABLE: &str = "unavailable without a fault";
 pub const FATAL_LOG_LINE: &str = "fatal log line";
 pub const FUTURE_READ: &str = "future-read";
 pub const G1A: &str = "G1a";

@@ -27,6 +27,10 @@ pub struct TestFile {
     /// Parts of the workload that only its user has.
     #[serde(skip_serializing_if = "OwnParts::is_empty")]
     pub own: OwnParts,
+    /// Lines that the drawn arguments of own faults came to in this run.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub chosen: BTreeMap<FaultId, String>,
     /// Branches and holds of a virtual run.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "WorldTiming::is_empty")]

@@ -35,6 +35,13 @@ impl Group {
         if self.votes { self.nodes.len() / 2 + 1 } else { 1 }
     }
 
+    /// Whether the nodes may hold state, unlike proxies. Two nodes that clients do not reach and
+    /// that need no majority are typically a primary and its replica.
+    #[doc(hidden)]
+    pub const fn holds_state(&self) -> bool {
+        self.votes || self.has_roles || !self.serves && self.nodes.len() == 2
+    }
+
     /// Whether `nodes` contains as many of the group's nodes as it needs.
     pub fn has_quorum_in(&self, nodes: &[NodeId]) -> bool {
         self.nodes.iter().filter(|node| nodes.contains(node)).count() >= self.quorum()

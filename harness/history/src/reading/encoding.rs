@@ -15,6 +15,25 @@ const UTF8_MARK: [u8; 3] = [0xef, 0xbb, 0xbf];
 /// Number of bytes that show the encoding of a file without a byte-order mark.
 pub(super) const SAMPLE_BYTES: usize = 4;
 
+/// Characters that web pages and word processors put in place of plain ones, with their names.
+const LOOK_ALIKES: [(&str, &str); 3] = [
+    ("\u{a0}\u{2007}\u{202f}", "a no-break space"),
+    ("\u{200b}\u{2060}\u{feff}", "an invisible character"),
+    ("“”„‘’", "a curly quote"),
+];
+
+/// Adds to the `message` of a parser that the line with this position has such a character.
+#[doc(hidden)]
+pub fn with_look_alike(message: &str, text: &str, at: usize) -> String {
+    let start = text.get(..at).and_then(|before| before.rfind('\n')).map_or(0, |it| it + 1);
+    let line = text[start..].lines().next().unwrap_or_default();
+    let named = line.chars().zip(1..).find_map(|(character, column)| {
+        let (_, name) = LOOK_ALIKES.iter().find(|(all, _)| all.contains(character))?;
+        Some(format!("; column {column} has {name} (U+{:04X})", u32::from(character)))
+    });
+    format!("{message}{}", named.unwrap_or_default())
+}
+
 /// Reason for refusing bytes as text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TextError {

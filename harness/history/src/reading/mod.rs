@@ -61,6 +61,8 @@ pub use answers::{Answers, Written, fill_in_elements};
 #[doc(hidden)]
 pub use completion::repeats_its_argument;
 pub use detect::Format;
+#[doc(hidden)]
+pub use encoding::with_look_alike;
 pub use encoding::{TextError, decode_text};
 pub use error::ReadError;
 pub use keys::{KeysInValues, split_keys};

@@ -25,7 +25,7 @@ impl RunPlan {
     /// Joins the contents of `plan.json` and `test.json`.
     pub fn from_released(mut plan: Plan, test: TestFile) -> RunPlan {
         let faults = plan.schedule.faults.drain(..).map(|fault| test.spec(&fault)).collect();
-        let TestFile { groups, claimed, own, timing, faults: _ } = test;
+        let TestFile { groups, claimed, own, timing, faults: _, chosen: _ } = test;
         RunPlan { settings: plan, faults, groups, claimed, own, timing }
     }
 

@@ -19,7 +19,7 @@ const WORDS_MAX: usize = 200;
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 24] = [
+    const FIXED: [GateKind; 26] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -44,6 +44,8 @@ impl GateKind {
         GateKind::Holds,
         GateKind::Assertions,
         GateKind::AssertionNote,
+        GateKind::Separated,
+        GateKind::Remark,
     ];
 
     /// Kind of a stored gate with this name.
@@ -91,6 +93,8 @@ impl GateKind {
             GateKind::Holds => ["held threads", ""],
             GateKind::Assertions => ["assertions", ""],
             GateKind::AssertionNote => ["note on assertions", ""],
+            GateKind::Separated => ["partitions separate the nodes", ""],
+            GateKind::Remark => ["remark", ""],
             GateKind::Assertion(message) => [ASSERTION, message],
             GateKind::Threshold(limit) => [THRESHOLD, limit],
             GateKind::Other(name) => [name, ""],

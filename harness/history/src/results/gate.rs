@@ -65,6 +65,10 @@ pub enum GateKind {
     AssertionNote,
     /// Result of the assertion with this message.
     Assertion(String),
+    /// Partitions closed all paths between their nodes.
+    Separated,
+    /// Sentence about something that the run left out or replaced.
+    Remark,
 }
 
 impl GateKind {

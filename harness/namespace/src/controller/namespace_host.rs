@@ -198,6 +198,10 @@ impl Host for NamespaceHost {
         }
     }
 
+    fn bypasses(&self) -> Vec<tribunal_cluster::Bypass> {
+        tribunal_cluster::Bypass::in_shared_folder(&self.options.ledger)
+    }
+
     fn sweep(&mut self) -> BoxFuture<'_, Vec<String>> {
         self.admin_proxies.clear();
         let (network, ledger) = (self.network.take(), Arc::clone(&self.options.ledger));

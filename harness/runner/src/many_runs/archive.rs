@@ -17,6 +17,8 @@ mod source;
 mod staging;
 mod text;
 
+pub(crate) use mask::HOME;
+
 use std::path::PathBuf;
 
 use serde::Serialize;

@@ -74,9 +74,9 @@ pub(crate) struct Evidence {
     /// Number of runs for which [`SimSummary::is_stuck`] holds.
     #[serde(skip)]
     stuck: u64,
-    /// Largest number of faults with an effect in a conclusive run.
+    /// Number of conclusive runs for each number of faults with an effect.
     #[serde(skip)]
-    most_faults: usize,
+    by_faults: BTreeMap<usize, u64>,
 }
 
 const fn is_conclusive(status: Status) -> bool {
@@ -105,7 +105,7 @@ impl Evidence {
         self.stuck += u64::from(run.is_stuck);
         if is_conclusive(run.status) {
             self.conclusive += 1;
-            self.most_faults = self.most_faults.max(run.effective_faults);
+            *self.by_faults.entry(run.effective_faults).or_default() += 1;
         } else if run.status != Status::Unknown {
             // An error of the harness says nothing about a workload or a fault.
             return;

@@ -1,6 +1,7 @@
 //! Regression tests: a failing plan in one file, which is repeated until its failure would have
 //! returned.
 
+mod conditions;
 mod exact_run;
 mod own_failure;
 mod runs;
@@ -9,7 +10,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use tribunal_history::known::{is_unsearched, status_apart};
-use tribunal_history::{RunLine, Status};
+use tribunal_history::{Argument, RunLine, Status};
 use tribunal_reports::hunt::Streak;
 use tribunal_reports::known::ListedFinding;
 
@@ -117,6 +118,7 @@ fn perform(
     let single =
         Settings { batch: BatchSettings::default(), stop_on_violation, ..settings.clone() };
     let (mut prepared, single) = prepare_run(context, &single)?;
+    conditions::require_masked_values(path, &prepared)?;
     own_failure::uncover(&file.head, &mut prepared);
     // A hunt has checked its own flags.
     if earlier.is_none() {
@@ -202,6 +204,7 @@ fn search(
     };
     let mut repetitions = Repetitions {
         runs: &mut runs,
+        head,
         prepared,
         settings: single,
         stop: counter,
@@ -223,6 +226,11 @@ fn search(
     };
     if status == Status::Valid && (needed as i64) < head.runs {
         sentence += &format!(", but only {} would show that the failure is gone", head.runs);
+    }
+    let mut arguments = prepared.test().faults.values().map(|aim| &aim.argument);
+    if status == Status::Valid && arguments.any(|it| matches!(it, Some(Argument::Drawn(_)))) {
+        sentence += "\n  the file only draws the `argument` of a fault, so this build may have got \
+                     another; write its text there";
     }
     prepared.context.known.complete(&mut runs.known, &[]);
     sentence.extend(runs.known.iter().map(|it| format!("\n  {}", it.sentence())));

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use tribunal_cluster::{ExistingNodes, SystemPorts};
+use tribunal_history::reading::with_look_alike;
 use tribunal_history::{Nanos, UserMix};
 use tribunal_nodes::NodeCount;
 
@@ -145,7 +146,8 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
     let source = Source { path, text };
     let mut file: SystemFile = toml::from_str(text).map_err(|error| {
         let at = error.span().unwrap_or(0..0);
-        source.error(at, error.message(), "see `tribunal help own-system`")
+        let message = with_look_alike(error.message(), text, at.start);
+        source.error(at, message, "see `tribunal help own-system`")
     })?;
     file.assume_only_port();
     groups::gather_parts(&mut file.groups);

@@ -81,6 +81,12 @@ impl FolderSystem {
         self.described.claim.iter().filter(holds).collect()
     }
 
+    /// Absolute path of the folder.
+    #[doc(hidden)]
+    pub fn path(&self) -> &std::path::Path {
+        &self.here
+    }
+
     /// Programs of the plan's workload; `None` if it has none.
     pub fn workload_programs(&self, plan: &Plan) -> Option<WorkloadPrograms> {
         let commands = self.load_commands(plan);

@@ -45,6 +45,10 @@ impl Callers for NewKeys {
         Box::new(NewKeysCaller { inner, offset: self.offset })
     }
 
+    fn replaced(&self) -> u64 {
+        self.inner.replaced()
+    }
+
     fn close(&self) -> BoxFuture<'_, Vec<String>> {
         self.inner.close()
     }

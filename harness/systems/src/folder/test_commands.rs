@@ -53,7 +53,7 @@ pub(super) struct FolderTest {
 }
 
 impl FolderTest {
-    /// Workload that this command drives; `None` if it takes part in all workloads of commands.
+    /// Workload that this command drives; `None` if it takes part in others.
     fn workload(&self) -> Option<&str> {
         match self.when {
             CommandTime::Load | CommandTime::Alone => Some(WORKLOAD),
@@ -115,9 +115,11 @@ impl Reader<'_> {
                 return Err(self.error(words.span(), message, help));
             }
         }
+        let needs_load =
+            file.has_only_commands() || all.iter().any(|it| it.when == CommandTime::Anytime);
         match file.commands.first() {
-            Some(first) if workloads(&all).is_empty() => {
-                let help = "add one without `when`; beside a client's load, use a [[step]]";
+            Some(first) if needs_load && workloads(&all).is_empty() => {
+                let help = "add one without `when`";
                 Err(self.error(first.span(), "no command drives the load", help))
             }
             _ => Ok(all),

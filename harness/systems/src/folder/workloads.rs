@@ -40,7 +40,7 @@ pub struct WorkloadPrograms {
     /// Test commands that are the load, instead of all these programs.
     #[doc(hidden)]
     pub commands: Vec<super::LoadCommand>,
-    /// Names of the `once` commands that this load of commands leaves out.
+    /// Names of the commands that this load of commands leaves out.
     #[doc(hidden)]
     pub omitted_commands: Vec<String>,
 }

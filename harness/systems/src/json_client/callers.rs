@@ -64,6 +64,8 @@ struct State {
     is_closed: bool,
     /// Number of children whose answers are late.
     late: usize,
+    /// Number of those that were killed.
+    replaced: u64,
 }
 
 impl fmt::Debug for JsonCallers {
@@ -145,10 +147,9 @@ impl Shared {
             match timeout(limit, child.answer()).await {
                 Ok(Ok(_late)) => shared.keep_idle(child),
                 Ok(Err(error)) => shared.report(&error),
-                Err(_) if is_started => shared.report(&std::io::Error::other(format!(
-                    "it did not answer within {} s after its time limit, and was killed",
-                    LATE_MAX.as_secs()
-                ))),
+                // It may wait on a connection that a fault has left silent. Its operation has
+                // ended as `info`, and the next client starts another child.
+                Err(_) if is_started => shared.state().replaced += 1,
                 Err(_) => shared.report(&std::io::Error::other(no_first_answer())),
             }
             shared.state().late -= 1;
@@ -268,6 +269,10 @@ impl Callers for JsonCallers {
             child: None,
             remark: Remark::default(),
         })
+    }
+
+    fn replaced(&self) -> u64 {
+        self.0.state().replaced
     }
 
     fn close(&self) -> BoxFuture<'_, Vec<String>> {

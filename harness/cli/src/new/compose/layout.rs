@@ -76,7 +76,9 @@ impl<'a> Layout<'a> {
         let mut layout = Layout { members, groups, announces_locally: false };
         layout.choose_serving(found);
         for at in 0..layout.groups.len() {
-            layout.groups[at].votes = !layout.is_stateless(&layout.groups[at]);
+            let group = &layout.groups[at];
+            // Two voters could lose neither, so a pair is a primary and its replica.
+            layout.groups[at].votes = !layout.is_stateless(group) && group.nodes != 2;
         }
         layout.list_guesses(found);
         layout
@@ -150,6 +152,15 @@ impl<'a> Layout<'a> {
             ];
             guesses.iter().filter(|it| it.0).for_each(|it| found.guess(&group.name, it.1));
         }
+    }
+
+    /// Whether the built-in client can ask this group for its roles, and would not do so by itself.
+    pub(super) fn needs_role_port(&self, group: &Group) -> bool {
+        let is_asked = group.serves && group.votes;
+        let has_server = |(_, server): (&str, &Member<'_>)| {
+            server.survey.product == self.first_of(group).product
+        };
+        group.nodes > 1 && !is_asked && self.builtin_client().is_some_and(has_server)
     }
 
     /// Built-in client that fits the serving group, unless that needs TLS.

@@ -2,7 +2,9 @@
 
 use super::long_forms::port_range;
 use super::port_labels::{Purpose, labelled};
-use super::products::{CONSUL, MONGO, MONGOS, MYSQL, POSTGRES, REDIS, SENTINEL, SIDE_PORTS, Tier};
+use super::products::{
+    CONSUL, MONGO, MONGOS, MYSQL, POSTGRES, PROTOCOL_PORTS, REDIS, SENTINEL, SIDE_PORTS, Tier,
+};
 use super::survey::Survey;
 use super::words::{has_word, is_listed, names_in, port_number, ports_after, words_of};
 use super::yaml::{entries, items, scalar};
@@ -155,6 +157,7 @@ fn best(
             of_users.contains(port),
             stated == Some(*port) && !of_peers.contains(port),
             purpose == Some(Purpose::Web),
+            PROTOCOL_PORTS.contains(port),
             purpose.is_some() && !of_peers.contains(port),
             proxy_port(service) == Some(*port),
             !of_peers.is_empty()

@@ -66,7 +66,7 @@ const PRODUCTS: &[Product] = &[
     ("memcached", Tier::Store, Some(11211)),
     ("qdrant", Tier::Store, Some(6333)),
     ("rqlite rqlited", Tier::Store, Some(4001)),
-    ("tserver yugabyted", Tier::Store, Some(5433)),
+    ("tserver yugabyted yugabyte", Tier::Store, Some(5433)),
     ("nacos", Tier::Store, Some(8848)),
     ("solr", Tier::Store, Some(8983)),
     ZOOKEEPER,
@@ -108,6 +108,10 @@ pub(super) const SIDE_PORTS: [u16; 28] = [
     22, 443, 1936, 2380, 2888, 3888, 4369, 4444, 4567, 4568, 6032, 6222, 7199, 8008, 8222, 8300,
     8301, 8400, 8404, 8600, 9300, 9600, 9999, 15672, 15692, 16379, 18083, 25672,
 ];
+
+/// Ports of protocols that many servers speak: those of MySQL, PostgreSQL, Redis, Cassandra, Kafka
+/// and MongoDB.
+pub(super) const PROTOCOL_PORTS: [u16; 7] = [3306, 5432, 5433, 6379, 9042, 9092, 27017];
 
 /// Last words of an image's name that name an edition.
 const EDITIONS: &str = "server cluster stack node alpine ubuntu debian community enterprise oss \

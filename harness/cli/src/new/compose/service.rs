@@ -74,8 +74,8 @@ impl<'a> Service<'a> {
             self.note("`restart` holds until the node is first ready; a later end is a crash");
         }
         if let Some(port) = self.member.port {
-            text +=
-                &format!("ports = {{ {} = {port}", if group.serves { "client" } else { "main" });
+            let name = if group.serves { "client" } else { "main" };
+            text += &format!("ports = {{ {name} = {port}");
             // Beside published ports, clients reach only the ports that have a name.
             if group.serves && self.layout.announces_locally {
                 let announced = ports::named_in(&ports::announcements(survey), survey);
@@ -83,6 +83,9 @@ impl<'a> Service<'a> {
                 text.extend(others.iter().map(|it| format!(", p{it} = {it}")));
             }
             text += " }\n";
+            if self.layout.needs_role_port(group) {
+                text += &format!("role-port = \"{name}\"\n");
+            }
         }
         self.warn_of_missing_setup(group);
         let has_voter = self.layout.members_of(group).iter().any(|it| !it.survey.only_observes());

@@ -56,9 +56,11 @@ fn slow_test_a_live_batch_whose_runs_all_lack_the_evidence_is_unknown() {
         return;
     }
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    // Nodes that all take themselves for the first one dial nobody.
+    let silent = STARTED.replace("{node}", "n1");
     let cut = r#"{"partition":{"shape":"halves","at_heal":"deliver"}}"#;
     for (tribunal, nodes, family, kind, gate) in [
-        (probe(STARTED, "False"), 3, "partition", cut, "partition faults installed"),
+        (probe(&silent, "False"), 3, "partition", cut, "partition faults installed"),
         (with_kill_command(&listener), 1, "kill", "\"kill\"", "kill faults installed"),
         (probe(STARTED, "not is_whole()"), 3, "kill", "\"kill\"", "operations under kill"),
     ] {

@@ -206,11 +206,11 @@ impl<'a> HiddenSearch<'a> {
             _ => self.take_answers_back(key.changes_and(None)).or_else(|| {
                 match (self.ignores_staleness, self.has_appends) {
                     // A read of a register shows a current, an old or an invented value.
-                    (true, false) => Hidden::Nothing,
+                    (true, false) if self.search.inventions.is_some() => Hidden::Nothing,
                     (true, true) => {
                         self.lost_append(key).or_else(|| self.take_answers_back(key.clone()))
                     }
-                    (false, _) => self.take_answers_back(key.clone()),
+                    _ => self.take_answers_back(key.clone()),
                 }
             }),
         }

@@ -64,10 +64,18 @@ impl Run {
             return None;
         }
         let planned = self.plan.schedule.faults.iter().enumerate();
-        let mut usable = planned.filter(|(at, it)| {
+        let usable = planned.filter(|(at, it)| {
             self.faults.entries[*at].name() == name && !self.faults.unsupported.contains_key(&it.id)
         });
         let (index, first) = usable.clone().next()?;
+        let against = |node| {
+            usable
+                .clone()
+                .find_map(|(index, _)| Some((index, self.against_node(live, index, node)?)))
+        };
+        if let Some(wanted) = self.spared_state(live, family).and_then(against) {
+            return Some(wanted);
+        }
         if self.family_gates(Some(live), (family, name)).iter().any(|gate| gate.has_failed()) {
             let nemesis = live.fitting.nemeses[index];
             let mut fault = nemesis.again(first, attempt as u32);
@@ -94,7 +102,16 @@ impl Run {
         let lacks_failover = self.failover_gate(live).is_some_and(|it| it.has_failed());
         let can_help = !live.pacer.gave_up_failover && !live.fitting.has_fixed_lengths;
         let aimed = |(index, _)| Some((index, self.against_leader(live, index)?));
-        if lacks_failover && can_help { usable.find_map(aimed) } else { None }
+        if !lacks_failover || !can_help {
+            return None;
+        }
+        // A voting pair never serves with one node, so no fault of it would be held.
+        let of_pair = || self.untried_of_pairs(live).filter(|it| self.topology().can_lose(*it));
+        match live.roles.is_sampling() {
+            true => usable.clone().find_map(aimed),
+            false => None,
+        }
+        .or_else(|| against(of_pair()?))
     }
 
     /// Node of a group that no power cut or disk fault of this family has met. That group may be

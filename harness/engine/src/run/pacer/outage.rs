@@ -20,7 +20,7 @@ pub(super) struct Outage {
     /// Positions of the faults that were added during it.
     pub(super) sequence: Vec<usize>,
     /// Nodes that the fault takes from the cluster; `None` before the installation.
-    lost: Option<Vec<NodeId>>,
+    pub(super) lost: Option<Vec<NodeId>>,
     /// First time at which a node told another role or term.
     pub(super) noticed: Option<Nanos>,
     /// Time from which the remaining nodes lacked no leader.

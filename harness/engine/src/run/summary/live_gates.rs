@@ -94,6 +94,11 @@ impl Run {
             }
             _ => {}
         }
+        if wanted == family.as_str() && self.spared_state(live, family).is_some() {
+            gates[0].result = GateResult::Failed;
+            gates[0].figure.push_str("; none met a node with state");
+            gates[0].remedy = live.longer_faults();
+        }
         gates
     }
 
@@ -136,18 +141,38 @@ impl Run {
         }
     }
 
-    /// Gate: another node took the lead. `None` unless the system is another project's, tells its
-    /// roles, and the nemesis can take its leader away.
+    /// Gate: another node took the lead. `None` unless the nemesis can take the leader of another
+    /// project's system away, and its roles or its [pairs](Run::pairs) can show a failover.
     pub(in crate::run) fn failover_gate(&self, live: &Live) -> Option<Gate> {
-        let mut faults = 0..live.fitting.nemeses.len();
-        let applies =
-            live.roles.is_sampling() && faults.any(|at| self.against_leader(live, at).is_some());
         // A wait in vain does not show that no node would have taken over later.
-        (applies && live.fitting.times.failover != Failover::Never).then(|| {
-            let (count, remedy) = (live.roles.failovers, live.longer_faults());
-            Gate::new(GateKind::Failover, count > 0, quantity(count, "failover"), remedy)
+        if live.fitting.times.failover == Failover::Never {
+            return None;
+        }
+        let mut faults = 0..live.fitting.nemeses.len();
+        let count = live.roles.failovers;
+        let gate = |passed, figure| {
+            Gate::new(GateKind::Failover, passed, figure, live.longer_faults())
                 .with_hint(live.failover_hint())
-        })
+        };
+        if live.roles.is_sampling() && faults.any(|at| self.against_leader(live, at).is_some()) {
+            return Some(gate(count > 0, quantity(count, "failover")));
+        }
+        self.pairs(live).first()?;
+        let Some(node) = self.untried_of_pairs(live).filter(|_| count == 0) else {
+            let figure = match count {
+                0 => "either node of a pair served without the other".to_owned(),
+                _ => quantity(count, "failover"),
+            };
+            return Some(gate(true, figure));
+        };
+        let mut gate = gate(false, format!("the system never served without {node}"));
+        if !self.topology().can_lose(node) {
+            let advice = format!(
+                "if the other node takes over from {node}, write votes = false in their group"
+            );
+            gate.remedy = Remedy::Specific(advice);
+        }
+        Some(gate)
     }
 
     /// Gate: the roles agreed before the final reads. `None` unless the run has waited for that.

@@ -26,7 +26,8 @@ const RECORD_WORDS: &str = "read write append enqueue dequeue drain send poll tr
 const INHERITED_BYTES_MIN: usize = 8;
 /// Length from which a secret in a compiled program is no coincidence.
 const COMPILED_BYTES_MIN: usize = 6;
-const HOME: &str = "[home]";
+/// Replacement for the path of the home folder.
+pub(crate) const HOME: &str = "[home]";
 
 pub(super) struct Mask {
     /// Options of the plan whose values stay behind.

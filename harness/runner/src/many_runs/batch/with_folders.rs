@@ -133,7 +133,11 @@ impl RunningBatch<'_> {
             self.tallies.partitions.add(&partition_totals(&done.trial, &done.record));
         }
         if self.tallies.assertion_notes.is_empty() {
-            let notes = done.trial.health.iter().filter(|it| it.kind() == GateKind::AssertionNote);
+            let notes = done
+                .trial
+                .health
+                .iter()
+                .filter(|it| matches!(it.kind(), GateKind::AssertionNote | GateKind::Remark));
             self.tallies.assertion_notes.extend(notes.cloned());
         }
         self.tallies.assertions.absorb(AssertionCoverage::of(&done.assertions()));

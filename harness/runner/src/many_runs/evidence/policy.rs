@@ -59,10 +59,15 @@ impl Policy<'_> {
             Policy::Batch => shared_rows(evidence),
             Policy::Hunt(policy) => policy.judge(evidence),
             Policy::Regression { runs, faults, is_scripted } => {
-                let Evidence { conclusive, most_faults, .. } = *evidence;
+                let conclusive = evidence.conclusive;
+                let most_faults = evidence.by_faults.keys().max().unwrap_or(&0);
+                let with_all: u64 = evidence.by_faults.range(faults..).map(|it| it.1).sum();
                 let served = GateKind::Successes;
                 let has_served = is_scripted || evidence.is_met(&served);
-                let effects = format!("at most {most_faults} of its {faults} faults had an effect");
+                let effects = match with_all {
+                    0 => format!("at most {most_faults} of its {faults} faults had an effect"),
+                    _ => format!("its {faults} faults all had an effect in only {with_all}"),
+                };
                 vec![
                     GateKind::Conclusive.check(
                         conclusive >= runs,
@@ -71,7 +76,8 @@ impl Policy<'_> {
                     ),
                     served.check(has_served, format!("none passed the gate '{served}'"), ""),
                     GateKind::Other("faults with an effect".into()).check(
-                        most_faults >= faults,
+                        // Runs that lacked a fault were also among those that measured the rate.
+                        with_all >= runs.div_ceil(2),
                         effects,
                         "",
                     ),

@@ -5,6 +5,7 @@ use tribunal_history::{
 };
 use tribunal_reports::known::ListedFinding;
 
+use super::conditions;
 use crate::failure::Failure;
 use crate::many_runs::evidence::{Evidence, Policy};
 use crate::many_runs::parallel::{Flow, Outcome, Proposal, Series};
@@ -13,6 +14,7 @@ use crate::observer::interrupts::InterruptCounter;
 use crate::one_run::clusters::abilities;
 use crate::one_run::context::Context;
 use crate::one_run::environment::wall_clock;
+use crate::one_run::plan::regression_file::Head;
 use crate::one_run::plan::{PreparedTest, Purpose};
 use crate::one_run::run::known::unsearched;
 use crate::one_run::run::sim_summary::summarize;
@@ -43,6 +45,7 @@ pub(crate) type KeptRun = (FinishedRun, RunLine);
 /// Runs that repeat the plan of a test.
 pub(super) struct Repetitions<'a> {
     pub(super) runs: &'a mut Runs,
+    pub(super) head: &'a Head,
     pub(super) prepared: &'a PreparedTest,
     pub(super) settings: &'a Settings,
     pub(super) stop: &'a InterruptCounter,
@@ -103,7 +106,8 @@ impl Series for Repetitions<'_> {
                 _ => "no violation",
             };
             context.say(format!("[{number:>3}/{}]  {result}", self.runs.needed.max(number)));
-            self.runs.add(self.prepared, &done.trial, &done.record);
+            let unmet = conditions::unmet(self.head, &done);
+            self.runs.add(self.prepared, &done.trial, &done.record, unmet);
         }
         self.runs.keep_if_stuck(self.prepared, self.settings, done);
         Ok(Flow::GoOn)
@@ -121,7 +125,7 @@ impl Repetitions<'_> {
             self.runs.stuck.is_none() && summarize(prepared, &trial, &record).is_stuck;
         let is_kept = is_first_stuck || ends_test(&RunResult::of(&trial), &trial);
         if !is_kept {
-            self.runs.add(prepared, &trial, &record);
+            self.runs.add(prepared, &trial, &record, None);
         }
         is_kept
     }
@@ -148,7 +152,14 @@ impl Runs {
         }
     }
 
-    fn add(&mut self, prepared: &PreparedTest, trial: &Trial, record: &Record) {
+    /// `unmet` is a condition of the failure that the run lacked.
+    fn add(
+        &mut self,
+        prepared: &PreparedTest,
+        trial: &Trial,
+        record: &Record,
+        unmet: Option<String>,
+    ) {
         self.made = self.made.wrapping_add(1);
         let gate = trial.gates.iter().find(|gate| !gate.shared && gate.has_failed());
         // Correct nodes may answer none of the few operations of a script.
@@ -165,6 +176,10 @@ impl Runs {
             summary.status = Status::Valid;
         } else if let Some(doubt) = doubt {
             self.doubt = doubt;
+        }
+        if let Some(unmet) = unmet.filter(|_| summary.status == Status::Valid) {
+            summary.status = Status::Unknown;
+            self.doubt = unmet;
         }
         self.evidence.add(&summary);
         self.add_known(summary);

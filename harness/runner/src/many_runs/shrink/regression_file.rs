@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use tribunal_history::{RunPlan, Status};
+use tribunal_history::{Argument, Effect, RunPlan, Status, TestFile};
 
 use super::oracle::FailedRun;
 use super::schedule::Around;
@@ -74,6 +74,7 @@ pub(super) fn write_around(
         effective_faults: record.faults.iter().filter(|fault| fault.is_effective()).count(),
     });
     fix_faults(&mut plan);
+    name_arguments(&mut plan, record.test());
     // Otherwise a violation that the claim allows would not fail the test.
     plan.settings.strict_claim |= trial.forbidden_violations().next().is_none();
     // Only programs of others have such texts, and only their options are free text.
@@ -97,6 +98,10 @@ pub(super) fn write_around(
         failed: format!("{failed} of {tried} runs"),
         runs: repetitions((failed, tried)).max(least) as i64,
         effective_faults,
+        assertion_kind: failure.and_then(|failure| {
+            let mut all = run.assertions().into_iter();
+            Some(all.find(|it| it.checker() == failure.finding.checker)?.kind)
+        }),
         options_to_give,
     };
     let text = match WorldFile::of_run(context, &trial.run_id) {
@@ -121,6 +126,22 @@ pub(super) fn write_around(
     }
     let (system, sites) = (system_flag(&trial.settings), site_flags(&trial.settings));
     Ok(format!("{} run --plan {}{system}{sites}{options}", context.command, quoted(&path)))
+}
+
+/// Replaces each drawn argument by the line that it came to in the run with this `test`. Among the
+/// lines of a later build, the same draw may come to another.
+fn name_arguments(plan: &mut RunPlan, test: &TestFile) {
+    for fault in &mut plan.faults {
+        let Effect::Own { name, argument, .. } = &mut fault.effect else { continue };
+        // The plan may have other ids than the run.
+        let is_same = |id| {
+            let aim = test.aim(id);
+            aim.own.as_ref() == Some(name) && aim.argument == *argument
+        };
+        if let Some((_, line)) = test.chosen.iter().find(|(id, _)| is_same(**id)) {
+            *argument = Some(Argument::Named(line.clone()));
+        }
+    }
 }
 
 /// Whether an option has a path or an address of this machine, or perhaps a secret.

@@ -3,14 +3,16 @@
 use std::time::Instant;
 
 use tribunal_checkers::{Budget, Checker, Named, Settings};
-use tribunal_engine::{Circumstances, RunFolder, Sorted};
+use tribunal_engine::{Allowing, Circumstances, RunFolder, Sorted};
 use tribunal_history::reading::{ReadOptions, Written};
 use tribunal_history::{
-    FaultProfile, Finding, GateKind, History, Nanos, Plan, Record, Status, Trial, Value, Verdict,
+    ExpectedViolation, FaultProfile, Finding, GateKind, History, Nanos, Plan, Record, Status,
+    Trial, Value, Verdict,
 };
 use tribunal_workloads::Workload;
 
 use super::dialect::Dialect;
+use super::doubts::failed_final_reads;
 use super::guess::{Guess, worst};
 use super::infer::{Evidence, infer};
 use super::missing_end::MissingEnd;
@@ -51,6 +53,8 @@ pub struct Judge<'a> {
     pub programs: Programs,
     /// Settings of the model, from `--initial` and `--option`.
     pub flags: ModelFlags,
+    /// Anomalies that `--allow` names.
+    pub allows: Vec<String>,
     /// Longest time for reading and checking each history.
     pub limit: Nanos,
     /// Largest number of states for each key.
@@ -136,6 +140,7 @@ impl Judge<'_> {
         // The levels of a run are those of its claim, not of the flags.
         let hides_future = subject.folder.is_none() && self.flags.hides_future();
         subject.losses.end = MissingEnd::of(&subject.record.history, hides_future);
+        subject.losses.failed_final_reads = failed_final_reads(&subject.record.history);
         conclude(&mut subject, found, model.as_deref().unwrap_or_default());
         subject.trial.timings.push(("check".into(), began.elapsed().into()));
         let status = Status::of_trial(&subject.trial);
@@ -226,6 +231,10 @@ impl Judge<'_> {
 
     /// Workload whose checkers judge the history; `None` if it has none, or flags choose a model.
     fn workload(&self, plan: &Plan) -> Result<Option<Workload>, Failure> {
+        if !self.allows.is_empty() && workload::of_stored(plan).is_some() {
+            let message = "--allow is for files, because a run is judged by its claim";
+            return Err(Failure::new(Status::Usage, message, "write `allows` in the [[claim]]"));
+        }
         if self.model.is_some() || self.flags.is_about_transactions() {
             return Ok(None);
         }
@@ -270,7 +279,18 @@ impl Judge<'_> {
         let checker = named.make_with(&settings).map_err(|error| {
             Failure::new(Status::Usage, error.to_string(), "see `tribunal list models`")
         })?;
+        let checker = self.allowing(checker)?;
         Ok(Model { named, settings, checker, note: evidence.map(|it| it.note(named.name)) })
+    }
+
+    /// The checker, for which the anomalies of `--allow` are no violations.
+    fn allowing(&self, checker: Box<dyn Checker>) -> Result<Box<dyn Checker>, Failure> {
+        let known = checker.anomalies();
+        match self.allows.iter().find(|name| !known.contains(&name.as_str())) {
+            Some(name) => Err(crate::spelling::unknown("anomaly", name, &known)),
+            None if self.allows.is_empty() => Ok(checker),
+            None => Ok(Box::new(Allowing::new(checker, self.allows.clone()))),
+        }
     }
 
     /// Makes the checker for the subject's history: that of its dropped operations, if it has any.
@@ -340,8 +360,16 @@ impl Judge<'_> {
             Some(found) => found,
             None => self.findings(subject, &check, warnings).map_err(with_keys)?.findings,
         };
-        let (found, guesses) =
+        let (mut found, guesses) =
             self.weigh((subject, &subject.record), (reading, &model), found, budget);
+        if !self.allows.is_empty() {
+            let expected =
+                |finding| ExpectedViolation { finding, reason: "--allow accepts it".into() };
+            subject
+                .trial
+                .expected
+                .extend(Allowing::take_allowed(&mut found).into_iter().map(expected));
+        }
         subject.notes.extend(guesses.iter().filter_map(Guess::note));
         subject.guesses = guesses;
         Ok((model.named.name, found))

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use tribunal_history::{
-    At, Call, Completion, ErrorClass, Event, FaultFamily, FaultRecord, Function, History, Link,
-    Nanos, Phase, Record, Targets, Trial, Value,
+    At, Call, Completion, ErrorClass, Event, FaultFamily, FaultRecord, Function, GateKind, History,
+    Link, Nanos, Phase, Record, Targets, Trial, Value,
 };
 
 use super::{Judged, Row, Tried};
@@ -190,10 +190,20 @@ impl<'a> Symptoms<'a> {
         Row { name: NAME, result, found, remedy }
     }
 
-    /// A partition must meet the messages of a node.
+    /// A partition must meet the messages of a node, and leave them no other path.
     pub(super) fn node_addresses(&self) -> Row {
         const NAME: &str = "nodes' addresses";
         let row = |result, found, remedy| Row { name: NAME, result, found, remedy };
+        let mut checks = self.trial.gates.iter().chain(&self.trial.health);
+        if let Some(bypass) = checks.find(|it| it.kind() == GateKind::Separated) {
+            let remedy = "let nodes talk only through {address.PORT}; or, for any TCP and UDP, use \
+                          --cluster namespace";
+            return row(
+                Judged::Wrong,
+                format!("the nodes bypass the cuts: {}", bypass.figure),
+                remedy,
+            );
+        }
         let Some(cut) = self.windows_of(FaultFamily::Partition).next() else {
             return self.untried(NAME, FaultFamily::Partition);
         };

@@ -6,6 +6,7 @@ use serde::{Deserialize, Deserializer};
 use toml::Spanned;
 use tribunal_history::anomalies::{FAILED_CHECK, FAILED_COMMAND, PROGRESS};
 use tribunal_history::properties::NO_CRASH;
+use tribunal_history::reading::with_look_alike;
 
 use super::{BYTES_MAX, KnownEntry, KnownFindings};
 use crate::failure::{Failure, at_line, usage};
@@ -26,8 +27,9 @@ pub(super) fn entries(path: &Path, text: &str) -> Result<Vec<KnownEntry>, Failur
         at_line(path, text.bytes().take(offset).filter(|it| *it == b'\n').count() + 1, failure)
     };
     let file: File = toml::from_str(text).map_err(|error| {
-        let failure = usage(error.message(), "see `tribunal help known-findings`");
-        at(error.span().map_or(0, |span| span.start), failure)
+        let start = error.span().map_or(0, |span| span.start);
+        let message = with_look_alike(error.message(), text, start);
+        at(start, usage(message, "see `tribunal help known-findings`"))
     })?;
     for entry in &file.finding {
         entry.get_ref().check().map_err(|failure| at(entry.span().start, failure))?;

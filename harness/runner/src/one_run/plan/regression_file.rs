@@ -9,6 +9,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tribunal_history::assertions::AssertionKind;
 use tribunal_history::known::Signature;
 use tribunal_history::{Digest, RunPlan, TestFile, WorldTiming};
 
@@ -39,6 +40,9 @@ pub(crate) struct Head {
     pub(crate) failed: String,
     pub(crate) runs: i64,
     pub(crate) effective_faults: usize,
+    /// Kind of the assertion that failed; `None` for other failures, and up to release 0.1.3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) assertion_kind: Option<AssertionKind>,
     /// Options whose values do not belong in a repository.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) options_to_give: Vec<String>,

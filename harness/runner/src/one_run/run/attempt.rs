@@ -196,7 +196,10 @@ pub(super) fn judge_live(
     prepared.fitting.amend(&mut begun.plan, &output.record, &output.summary.phases);
     // The run may have added faults.
     prepared.fitting.test.faults.clone_from(&output.record.test().faults);
-    if begun.plan != prepared.plan {
+    let chosen = &output.record.test().chosen;
+    let has_chosen = prepared.fitting.test.chosen != *chosen;
+    prepared.fitting.test.chosen.clone_from(chosen);
+    if begun.plan != prepared.plan || has_chosen {
         let written = write_inputs(folder, &begun, prepared.test());
         output.harness_errors.extend(written.err().map(|it| it.message));
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use tribunal_checkers::{CHECKERS, Checker, judge_of};
+use tribunal_history::anomalies::UNAVAILABLE;
 use tribunal_history::anomalies::{FAILED_ASSERTION, FAILED_CHECK, FAILED_COMMAND, PROGRESS};
 use tribunal_history::assertions::allowed_message;
 use tribunal_history::properties::RECOVERY;
@@ -66,7 +67,7 @@ pub(crate) fn anomalies(claim: &Claim) -> BTreeSet<String> {
         .chain(Workload::node_checkers())
         .flat_map(names)
         .chain([FAILED_ASSERTION.into()])
-        .chain([FAILED_COMMAND.into()])
+        .chain([FAILED_COMMAND.into(), UNAVAILABLE.into()])
         .chain([FAILED_CHECK.into(), PROGRESS.into(), format!("{RECOVERY}: {PROGRESS}")])
         .collect()
 }

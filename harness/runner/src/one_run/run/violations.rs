@@ -9,6 +9,7 @@ mod outages;
 pub(crate) use kind::{FailureKind, expected_failure_kinds, failure_kinds};
 
 use tribunal_engine::RunFolder;
+use tribunal_history::anomalies::UNAVAILABLE;
 use tribunal_history::anomalies::{FAILED_CHECK, FAILED_COMMAND, PROGRESS};
 use tribunal_history::extent::{Course, Ending, extent};
 use tribunal_history::known::{Persistence, Signature, is_known};
@@ -62,7 +63,10 @@ impl Violation {
     /// Whether it is this finding, or one of the violations for which the finding stands.
     pub(crate) fn is_part_of(&self, finding: &Finding) -> bool {
         let has_parts = finding.checker == NO_CRASH || finding.anomaly == FAILED_COMMAND;
-        self.finding == *finding || has_parts && self.finding.checker == finding.checker
+        self.finding == *finding
+            || has_parts
+                && self.finding.checker == finding.checker
+                && self.finding.anomaly != UNAVAILABLE
     }
 
     pub(crate) fn identity(&self) -> Identity {

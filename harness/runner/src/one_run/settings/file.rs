@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 use std::path::Path;
+use tribunal_history::reading::with_look_alike;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -47,7 +48,8 @@ impl<'a> Source<'a> {
         let table = DeTable::parse(text).map(Spanned::into_inner).map_err(|error| {
             let page = if format == Format::Project { "project-file" } else { "campaigns" };
             let help = format!("write the file in TOML; see `tribunal help {page}`");
-            source.at(&error.span().unwrap_or(0..0), usage(error.message(), help))
+            let span = error.span().unwrap_or(0..0);
+            source.at(&span, usage(with_look_alike(error.message(), text, span.start), help))
         })?;
         let profiles = table.get("profile").and_then(|it| it.get_ref().as_table());
         source.has_folders = profiles.unwrap_or(&table).values().any(has_folders);

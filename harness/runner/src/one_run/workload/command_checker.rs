@@ -1,5 +1,7 @@
 //! Checker of a load of test commands. It reads only their exit statuses.
 
+mod outages;
+
 use std::collections::BTreeMap;
 
 use tribunal_checkers::{Budget, Checker, own_finding};
@@ -14,7 +16,7 @@ use super::judges::TEXT_CHARS_MAX;
 /// Checker that reports the first violation of each command, and says what it has not checked.
 #[derive(Clone)]
 pub(super) struct CommandChecker {
-    /// Names of the `once` commands that are no part of this run.
+    /// Names of the commands that are no part of this run.
     pub(super) omitted: Vec<String>,
 }
 
@@ -36,6 +38,7 @@ impl Checker for CommandChecker {
         let tallies = tallies(history);
         let first = |(name, tally): (&&str, &Tally)| tally.findings(name, history).next();
         let mut findings: Vec<_> = tallies.iter().filter_map(first).map(|it| it.0).collect();
+        findings.extend(outages::without_faults(record));
         findings.sort_by_key(|finding| finding.at);
         let counts = tallies.iter().map(|(name, Tally { runs, passed, .. })| match passed {
             0 => format!("; {name} never passed"),
@@ -59,6 +62,11 @@ pub(crate) fn failed_runs(history: &History, checker: &str) -> Vec<(Finding, Vec
     let tallies = tallies(history);
     let own = tallies.iter().filter(|(name, _)| checker_of(name) == checker);
     own.flat_map(|(name, tally)| tally.findings(name, history)).collect()
+}
+
+/// Whether a run of the command with this checker's name has passed.
+pub(crate) fn has_passed(history: &History, checker: &str) -> bool {
+    tallies(history).iter().any(|(name, tally)| checker_of(name) == checker && tally.passed > 0)
 }
 
 fn checker_of(command: &str) -> String {

@@ -25,25 +25,27 @@ pub struct LoadCommand {
 }
 
 impl FolderSystem {
-    /// Commands of a run; none if its workload is a client's.
+    /// Commands of a run. Beside a client, these are only those before and after the load.
     fn tests_of(&self, plan: &Plan) -> Vec<&FolderTest> {
         let all = &self.described.tests;
-        if !all.iter().any(|it| it.workload() == Some(&plan.workload)) {
-            return Vec::new();
-        }
+        let is_load = all.iter().any(|it| it.workload() == Some(&plan.workload));
         let alternatives: Vec<_> = all.iter().filter(|it| it.is_alternative).collect();
         let chosen = plan.seed.child("first command").random().pick(&alternatives);
         let takes_part = |test: &&FolderTest| {
-            test.workload().is_none_or(|name| name == plan.workload)
+            (is_load || test.when.phase() != TestPhase::Load)
+                && test.workload().is_none_or(|name| name == plan.workload)
                 && (!test.is_alternative || chosen.is_some_and(|it| it.name == test.name))
         };
         all.iter().filter(takes_part).collect()
     }
 
-    /// Names of the `once` commands other than the plan's workload.
-    pub(in crate::folder) fn omitted_commands(&self, plan: &Plan) -> Vec<String> {
-        let once = self.described.tests.iter().filter(|it| it.when == CommandTime::Once);
-        once.filter(|it| it.name != plan.workload).map(|it| it.name.clone()).collect()
+    /// Names of the commands that belong to other workloads than the plan's.
+    #[doc(hidden)]
+    pub fn omitted_commands(&self, plan: &Plan) -> Vec<String> {
+        let own = self.tests_of(plan);
+        let loads = self.described.tests.iter().filter(|it| it.when.phase() == TestPhase::Load);
+        let names = loads.map(|it| it.name.clone());
+        names.filter(|name| own.iter().all(|it| it.name != *name)).collect()
     }
 
     /// Commands of the load; none if the plan's workload is a client's.

@@ -1,10 +1,13 @@
 //! Calls that look up, create, touch or remove a file. The kernel executes them. They stop so that
 //! time passes in a loop that polls a file, and so that a change gets its virtual time.
 
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
 use libc::{AT_FDCWD, O_CREAT, O_TRUNC};
 use nix::sys::stat::stat;
+use tribunal_cluster::assertions::is_assertion_file;
 
 use crate::HostId;
 use crate::supervisor::World;
@@ -24,6 +27,19 @@ pub(super) struct Touch {
 }
 
 impl World {
+    /// Handles `fchmod` with the mode that the Antithesis SDK for C++ gives its file. That SDK
+    /// reports nothing if the call fails, as it would for a node that has changed its user.
+    pub(super) fn set_mode_of_sdk(&mut self, call: &Call) -> Handled {
+        let file = PathBuf::from(format!("/proc/{}/fd/{}", call.thread, call.int(0)));
+        let is_of_assertions = std::fs::read_link(&file).is_ok_and(|it| is_assertion_file(&it));
+        // The change shows the reader that this SDK is in use. Other users can still write.
+        let mode = Permissions::from_mode(0o646);
+        match is_of_assertions && std::fs::set_permissions(file, mode).is_ok() {
+            true => Ok(Outcome::Return(0)),
+            false => Ok(Outcome::Pass),
+        }
+    }
+
     pub(super) fn use_file(&mut self, call: &Call) -> Handled {
         let ([first, second, _, fourth, ..], fd) = (call.args, call.int(0));
         let (folder, name, effects) = match call.number {

@@ -32,6 +32,7 @@ pub(super) struct Condition {
 const MAPS_CODE: Condition =
     Condition { argument: 2, mask: libc::PROT_EXEC, value: libc::PROT_EXEC };
 const IS_SIGSEGV: Condition = Condition { argument: 0, mask: !0, value: libc::SIGSEGV };
+const IS_MODE_OF_SDK: Condition = Condition { argument: 1, mask: !0, value: 0o644 };
 
 macro_rules! table {
     ($($treatment:expr => $($call:ident)+;)+) => {
@@ -100,12 +101,13 @@ pub(super) const TABLE: &[(i64, &str, Treatment)] = table! {
     Emulated(World::statfs) => SYS_statfs SYS_fstatfs;
     Emulated(World::flock) => SYS_flock;
     Passed => SYS_lseek SYS_readahead SYS_copy_file_range SYS_getdents SYS_getdents64 SYS_getcwd
-        SYS_chdir SYS_fchdir SYS_mknod SYS_mknodat SYS_chmod SYS_fchmod SYS_fchmodat SYS_fchmodat2
+        SYS_chdir SYS_fchdir SYS_mknod SYS_mknodat SYS_chmod SYS_fchmodat SYS_fchmodat2
         SYS_chown SYS_fchown SYS_lchown SYS_fchownat SYS_umask SYS_setxattr SYS_lsetxattr
         SYS_fsetxattr SYS_getxattr SYS_lgetxattr SYS_fgetxattr SYS_listxattr SYS_llistxattr
         SYS_flistxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr;
 
     // Memory.
+    EmulatedIf(IS_MODE_OF_SDK, World::set_mode_of_sdk) => SYS_fchmod;
     EmulatedIf(MAPS_CODE, World::map_code) => SYS_mmap;
     Emulated(World::use_ipc) => SYS_semop SYS_semtimedop SYS_msgsnd SYS_msgrcv;
     Passed => SYS_mprotect SYS_munmap SYS_brk SYS_mremap SYS_mincore SYS_madvise SYS_mlock

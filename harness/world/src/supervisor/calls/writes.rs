@@ -32,6 +32,7 @@ impl World {
     }
 
     fn write_stream(&mut self, call: &Call, file: FileId, is_socket: bool) -> Handled {
+        self.note_socket_name(call);
         // A SIGPIPE stays pending if it is blocked.
         let is_broken = |events: i16| events & (libc::POLLERR | libc::POLLHUP) != 0;
         let may_wait = flags_of(call).unwrap_or(0) & libc::MSG_DONTWAIT == 0

@@ -36,6 +36,7 @@ impl Conduct {
             Ok(lines) => match self.point.argument.as_ref().and_then(|it| it.choose(&lines)) {
                 Some(line) => {
                     evidence.push(format!("argument '{line}' of {}", lines.len()));
+                    self.point.line.get_or_init(|| line.to_owned());
                     self.point.recipe.get_or_init(|| recipe_for(line));
                     return Ok(());
                 }

@@ -1,7 +1,7 @@
 //! Own faults that only set a point in their target, which may fire later and crash it.
 
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
@@ -20,7 +20,9 @@ const CRASH_DELAY_MAX: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(in crate::live) struct Failpoint {
     pub(super) argument: Option<Argument>,
-    /// Steps with the chosen argument.
+    /// The chosen argument. It outlives the fault.
+    pub(in crate::live) line: Arc<OnceLock<String>>,
+    /// Steps with that argument.
     pub(super) recipe: OnceLock<FaultRecipe>,
     crash: OnceLock<ExpectedCrash>,
     /// Whether the command `fired` has succeeded.

@@ -87,6 +87,7 @@ impl Launch<'_> {
             return Ok(Ended { output, fingerprint: None, divergence: None });
         };
         gaps::note(&ending.gaps, self.folder, &mut output);
+        output.add_bypasses(&Vec::from_iter(ending.bypasses.iter().cloned()));
         output.facts.extend(facts(&ending));
         holds::note(&prepared.test().timing, &ending.holds, self.folder, &mut output);
         output.timings.push(("real time of the world".into(), began.elapsed().into()));

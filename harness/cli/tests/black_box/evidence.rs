@@ -1,0 +1,364 @@
+//! Runs in which something else happens than the intended thing, which must not pass.
+
+use std::path::PathBuf;
+
+use serde_json::json;
+
+use crate::support::{Ended, Tribunal, has_program};
+use crate::virtual_world::has_worlds;
+
+const TALKERS: &str = r#"
+name = "talkers"
+nodes = { min = 2, max = 2, default = 2 }
+ports = { chat = 7000 }
+options = { route = "itself" }
+times = { failover = "never" }
+lists.peer = { each = "{address.chat}", join = "," }
+command = [{ run = ["sleep", "0.1"] }]
+
+[[process]]
+program = "python3"
+args = ["-S", "{here}/talker.py", "{option.route}", "{node}", "{listen.chat}", "{peer}", "{shared}"]
+ready = { line = "up" }
+"#;
+
+/// The option `files` is `{shared}/copy` if the stores replicate, and `copy` if they do not.
+const PAIR: &str = r#"
+name = "pair"
+workloads = ["register"]
+lists.stores = { group = "db", each = "{address.db}", join = " " }
+client = { port = "front", program = "python3", args = ["-S", "{here}/client.py"] }
+
+[[group]]
+name = "db"
+nodes = 2
+votes = false
+ports = { db = 7000 }
+process = [{ program = "python3", args = ["-S", "{here}/pair.py", "{listen.db}", "FILES"] }]
+
+[[group]]
+name = "proxy"
+votes = false
+ports = { front = 7001 }
+process = [{ program = "sh", args = ["-c", "exec python3 -S {here}/pair.py {listen.front} - {stores}"] }]
+"#;
+
+/// Folder with the files of a system.
+struct Folder {
+    tribunal: Tribunal,
+    /// Its parent, for which a command has `HERE`.
+    here: PathBuf,
+}
+
+impl Folder {
+    fn of(system: &str) -> Option<Folder> {
+        if !has_worlds() || !has_program("python3") {
+            return None;
+        }
+        let tribunal = Tribunal::new();
+        let here = tribunal.file("none", "").with_file_name("");
+        std::fs::create_dir(here.join("mine")).unwrap();
+        tribunal.file("mine/talker.py", include_str!("evidence/talker.py"));
+        tribunal.file("mine/pair.py", include_str!("evidence/pair.py"));
+        tribunal.file("mine/client.py", include_str!("identity/client.py"));
+        tribunal.file("mine/system.toml", system);
+        Some(Folder { tribunal, here })
+    }
+
+    /// Folder of one node that executes `script` and then idles, followed by `more`.
+    fn of_script(script: &str, more: &str) -> Option<Folder> {
+        Folder::of(&script_system(script, more))
+    }
+
+    fn call(&self, words: &str) -> Ended {
+        let words = words.replace("HERE/", &self.here.to_string_lossy());
+        self.tribunal.call(&words.split_whitespace().collect::<Vec<_>>())
+    }
+
+    fn run(&self, flags: &str) -> Ended {
+        self.call(&format!("run --system HERE/mine {flags}"))
+    }
+
+    /// Runs for two seconds in a world, without faults.
+    fn run_calmly(&self) -> Ended {
+        self.run("--cluster virtual --seed 1 --nemesis none --time-limit 2s")
+    }
+
+    /// Runs with one fault, which is this object with an id and times.
+    fn run_with(&self, mut fault: serde_json::Value, flags: &str) -> Ended {
+        fault["id"] = 1.into();
+        fault["at"] = "500ms".into();
+        fault["lasts"] = "1s".into();
+        let schedule = json!({ "tribunal_schedule": 1, "faults": [fault] });
+        self.tribunal.file("schedule", &schedule.to_string());
+        self.run(&format!("--schedule HERE/schedule --seed 1 --time-limit 2s {flags}"))
+    }
+
+    /// Unpacks the archive of the last run into `HERE/bug`.
+    fn unpack(&self) {
+        self.call("export latest --archive HERE/bug.tar.gz").exits(0);
+        let mut tar = std::process::Command::new("tar");
+        assert!(
+            tar.args(["-xzf", "bug.tar.gz"]).current_dir(&self.here).status().unwrap().success()
+        );
+    }
+
+    /// Performs the regression test of that archive on this system.
+    fn retest(&self, system: &str) -> Ended {
+        self.tribunal.file("mine/system.toml", system);
+        self.run("--plan HERE/bug/regression.json --runs 2")
+    }
+}
+
+fn script_system(script: &str, more: &str) -> String {
+    format!(
+        "name = 'script'\nnodes = {{ min = 1, max = 1, default = 1 }}\nports = {{ it = 7000 }}\n\
+         {more}\n[[process]]\nprogram = 'sh'\nready = {{ line = 'up' }}\n\
+         args = ['-c', '''{script}\necho up; exec sleep 9999''']"
+    )
+}
+
+const IDLE: &str = "command = [{ run = ['sleep', '0.1'] }]";
+
+/// Command that reports an `always` with this message and this JSON as its condition.
+fn report(message: &str, condition: &str) -> String {
+    let fields = format!(
+        r#""message":"{message}","assert_type":"always","must_hit":true,"hit":true,"condition":{condition}"#
+    );
+    format!(r#"echo '{{"antithesis_assert":{{{fields}}}}}' >>$ANTITHESIS_SDK_LOCAL_OUTPUT"#)
+}
+
+fn cut() -> serde_json::Value {
+    let kind = json!({ "partition": { "shape": "one", "at_heal": "reset" } });
+    json!({ "family": "partition", "kind": kind, "targets": { "nodes": ["n2"] } })
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_partition_that_leaves_a_path_open_is_no_pass() {
+    let Some(folder) = Folder::of(TALKERS) else { return };
+    folder.run_with(cut(), "").exits(0);
+    for (route, path) in [
+        ("bound", "at its bound address of port 'chat'"),
+        ("other-port", "on TCP port 7001"),
+        ("udp", "on UDP port 7002"),
+        ("unix", "through the Unix socket"),
+    ] {
+        folder.run_with(cut(), &format!("--option route={route}")).exits(2).prints(path);
+    }
+}
+
+#[test]
+fn a_unix_socket_between_nodes_is_no_pass_on_any_cluster() {
+    let Some(folder) = Folder::of(TALKERS) else { return };
+    folder.run_with(cut(), "--cluster virtual").exits(0);
+    for cluster in ["virtual", "namespace"] {
+        let ended = folder.run_with(cut(), &format!("--cluster {cluster} --option route=unix"));
+        assert!(!ended.exits(2).prints("Unix socket").stdout.contains("gave up"));
+    }
+    folder.run("--cluster virtual --nemesis none --time-limit 1s --option route=unix").exits(0);
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_each_node_of_a_pair_is_cut_off_until_the_other_serves() {
+    let flags = "--cluster virtual --nemesis partition --rate 10 --concurrency 1";
+    let Some(losing) = Folder::of(&PAIR.replace("FILES", "copy")) else { return };
+    for seed in 1..=3 {
+        losing.run(&format!("{flags} --seed {seed}")).exits(1);
+    }
+    let too_short = format!("{flags} --seed 1 --fault-length 2s --time-limit 20s");
+    losing.run(&too_short).exits(2).prints("never served without n1");
+    let Some(correct) = Folder::of(&PAIR.replace("FILES", "{shared}/copy")) else { return };
+    correct.run(&format!("{flags} --seed 1")).exits(0);
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_pair_that_is_said_to_vote_is_no_pass_without_a_failover() {
+    let voting = PAIR.replace("FILES", "copy").replacen("votes = false", "", 1);
+    let Some(folder) = Folder::of(&voting) else { return };
+    let flags = "--cluster virtual --nemesis partition --rate 10 --concurrency 1 --seed 1";
+    folder.run(flags).exits(2).prints("write votes = false");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_kills_of_a_proxy_are_no_evidence_for_the_stores() {
+    let system = "times = { failover = 'never' }".to_owned() + &PAIR.replace("FILES", "copy");
+    let Some(folder) = Folder::of(&system) else { return };
+    let flags = "--cluster virtual --nemesis kill:one --rate 20 --concurrency 1 --seed 1";
+    folder.run(&format!("{flags} --time-limit 4s")).exits(2).prints("none met a node with state");
+    folder.run(flags).exits(0);
+}
+
+#[test]
+fn a_regression_test_sets_its_own_argument_in_a_longer_list() {
+    let system = |lines: &str| {
+        let more = format!(
+            "command = [{{ run = ['sh', '-c', 'sleep 0.1; ! test -e {{shared}}/bad'], violation = [1] }}]\n\
+             fault = [{{ name = 'point', arguments = ['sh', '-c', '{lines}'], \
+             start = ['touch', '{{shared}}/{{argument}}'] }}]"
+        );
+        script_system("", &more)
+    };
+    let Some(folder) = Folder::of(&system("echo bad")) else { return };
+    folder.run_with(json!({ "own": "point" }), "--cluster virtual").exits(1);
+    folder.unpack();
+    folder.retest(&system("seq 1000; echo bad")).exits(1);
+    folder.retest(&system("seq 1000")).exits(2);
+}
+
+#[test]
+fn a_regression_test_passes_only_if_its_assertion_is_evaluated() {
+    let Some(folder) = Folder::of_script(&report("sorted", "false"), IDLE) else { return };
+    folder.run_calmly().exits(1);
+    folder.unpack();
+    folder.retest(&script_system(&report("sorted", "true"), IDLE)).exits(0);
+    let other = script_system(&report("other", "true"), IDLE);
+    folder.retest(&other).exits(2).prints("no program evaluated assertion 'sorted'");
+}
+
+#[test]
+fn a_regression_test_passes_only_if_its_command_runs() {
+    for when in ["load", "after"] {
+        let system = |name: &str, program: &str| {
+            let own = format!("name = '{name}', when = '{when}', run = ['{program}']");
+            let more = format!("command = [{{ run = ['true'] }}, {{ {own}, violation = [1] }}]");
+            script_system("", &more)
+        };
+        let Some(folder) = Folder::of(&system("audit", "false")) else { return };
+        folder.run_calmly().exits(1);
+        folder.unpack();
+        folder.retest(&system("audit", "true")).exits(0);
+        folder.retest(&system("other", "true")).exits(2).prints("command audit did not pass");
+    }
+}
+
+#[test]
+fn an_archive_asks_for_the_values_that_it_has_masked() {
+    let more = format!("options = {{ api-token = 'Tulip7Harbour' }}\n{IDLE}");
+    let Some(folder) = Folder::of_script(&report("sorted", "false"), &more) else { return };
+    folder.run_calmly().exits(1);
+    folder.unpack();
+    let ended = folder.call("run --plan HERE/bug/regression.json --system HERE/bug/system/mine");
+    ended.exits(64).prints("system.toml:4: the archive has left out a value");
+}
+
+#[test]
+fn commands_before_and_after_the_load_run_beside_a_client() {
+    let system = |audit: &str| {
+        let commands = format!(
+            "command = [{{ name = 'suite', run = ['true'] }},
+            {{ name = 'fill', when = 'before', run = ['touch', '{{shared}}/filled'] }},
+            {{ name = 'audit', when = 'after', run = ['test', '-e', '{{shared}}/{audit}'], violation = [1] }}]"
+        );
+        commands + &PAIR.replace("FILES", "copy")
+    };
+    let Some(folder) = Folder::of(&system("filled")) else { return };
+    let flags =
+        "--cluster virtual --seed 1 --nemesis none --time-limit 2s --rate 20 --concurrency 1";
+    folder.run(flags).exits(0).prints("did not run: suite;");
+    folder.tribunal.file("mine/system.toml", &system("other"));
+    folder.run(flags).exits(1).prints("Command 'audit'");
+}
+
+#[test]
+fn a_command_that_stops_serving_without_a_fault_is_a_violation() {
+    for (defect, words) in [("sleep 99", "did not end in time"), ("exit 75", "unavailable")] {
+        let system = |run: u32| {
+            let script =
+                format!("cd {{shared}}; echo >>runs; [ $(wc -l <runs) != {run} ] || {defect}");
+            let own = format!("run = ['sh', '-c', '{script}'], within = '1s', unavailable = [75]");
+            script_system("", &format!("command = [{{ {own} }}]"))
+        };
+        let Some(folder) = Folder::of(&system(3)) else { return };
+        folder.run_calmly().exits(1).prints(words).prints("no fault was in force");
+        // The system may still be starting.
+        folder.tribunal.file("mine/system.toml", &system(1));
+        folder.run_calmly().exits(0);
+    }
+}
+
+#[test]
+fn conditions_count_as_in_python_and_a_remark_on_the_build_does_not() {
+    let go_notice = "Go application under test compiled with CGO enabled";
+    for (message, condition, exit) in [
+        ("it", "[0]", 0),
+        ("it", "0.0", 1),
+        ("it", "null", 1),
+        ("it", "\"false\"", 2),
+        (go_notice, "false", 0),
+    ] {
+        let Some(folder) = Folder::of_script(&report(message, condition), IDLE) else { return };
+        folder.run_calmly().exits(exit);
+    }
+}
+
+#[test]
+fn an_sdk_that_has_opened_its_file_in_vain_is_named() {
+    for (script, exit, words) in [
+        ("chmod 644 $ANTITHESIS_SDK_LOCAL_OUTPUT", 2, "in a buffer"),
+        (": >$ANTITHESIS_SDK_LOCAL_OUTPUT", 2, "opened and closed without a line"),
+        ("exec 3>>$ANTITHESIS_SDK_LOCAL_OUTPUT", 0, "no line has arrived"),
+    ] {
+        let Some(folder) = Folder::of_script(script, IDLE) else { return };
+        folder.run_calmly().exits(exit).prints(words);
+    }
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_client_that_hangs_is_replaced() {
+    let Some(folder) = Folder::of(&PAIR.replace("FILES", "copy")) else { return };
+    let hang = "        if f == 'cas' and __import__('os').system('mkdir /tmp/hung') == 0:\n            \
+                __import__('signal').pthread_sigmask(0, range(1, 32))\n            \
+                __import__('time').sleep(999)\n        print(";
+    let client = include_str!("identity/client.py").replace("        print(", hang);
+    folder.tribunal.file("mine/client.py", &client);
+    let flags = "--cluster virtual --seed 1 --nemesis none --time-limit 15s --rate 10";
+    folder.run(flags).exits(0).prints("Replaced 1 client program that hung");
+}
+
+/// Checks a history in which process 0 performs these operations, given as `f value [more keys]`.
+fn check(operations: &[&str], flags: &[&str]) -> Ended {
+    let lines = operations.iter().map(|operation| {
+        let (kind, rest) =
+            operation.strip_prefix('!').map_or(("ok", *operation), |it| ("fail", it));
+        let (f, value) = rest.split_once(' ').unwrap();
+        let line = |kind| format!("{{:type :{kind}, :process 0, :f :{f}, :value {value}}}\n");
+        line("invoke") + &line(kind)
+    });
+    let tribunal = Tribunal::new();
+    let file = tribunal.file("history.edn", &lines.collect::<String>());
+    tribunal.call(&[&["check", file.to_str().unwrap()], flags].concat())
+}
+
+#[test]
+fn a_history_whose_final_reads_all_failed_is_unknown() {
+    let failed = "!read nil :final? true";
+    let with_loss = ["add 1", "read [1]", "add 2", "read [1]", failed];
+    for model in ["set", "set-full"] {
+        check(&["add 1", "read [1]", "add 2", failed], &["--model", model]).exits(2);
+        check(&with_loss, &["--model", model]).exits(2);
+    }
+    check(&with_loss[..4], &["--model", "set-full"]).exits(1);
+    check(&["write 1", "read 1", failed], &["--model", "register"]).exits(2);
+    check(&["write 1", "read 7", failed], &["--model", "register"]).exits(1);
+}
+
+#[test]
+fn an_allowed_anomaly_of_a_file_hides_no_other() {
+    let stale = ["write 1", "write 2", "read 1", "read 2"];
+    let flags = ["--model", "register", "--allow", "stale read"];
+    check(&stale, &flags[..2]).exits(1);
+    check(&stale, &flags).exits(0).prints("--allow");
+    check(&[&stale[..], &["read 7"]].concat(), &flags).exits(1).prints("value from nowhere");
+    check(&stale, &["--model", "register", "--allow", "stale reed"]).exits(64).prints("stale read");
+}
+
+#[test]
+fn an_error_of_a_file_names_a_no_break_space() {
+    let Some(folder) = Folder::of("name =\u{a0}'pasted'") else { return };
+    folder.run("--dry-run").exits(64).prints("column 7 has a no-break space (U+00A0)");
+}
