@@ -21,11 +21,12 @@ impl NemesisInfo {
     pub fn against_leader(&self, fault: &PlannedFault) -> Option<PlannedFault> {
         use FaultTemplate::*;
         match self.template {
-            IsolateLeader | LeaderKillCycle => Some(fault.clone()),
+            LeaderKillCycle => Some(fault.clone()),
             Kill(Some(TargetChoice::Leader))
             | Pause(Some(TargetChoice::Leader))
             | Power(Some(TargetChoice::Leader)) => Some(fault.clone()),
             Partition
+            | IsolateLeader
             | Shape(PartitionShape::One | PartitionShape::Halves)
             | Kill(None)
             | Pause(None) => Some(self.aimed(fault, Targets::Leader)),

@@ -246,10 +246,19 @@ impl<'a> Lifetimes<'a> {
         ]
     }
 
+    /// Whether the history marks final reads of the key, and none of them succeeded.
+    fn lacks_final_read(&self) -> bool {
+        let KeyCalls { calls, history, .. } = self.key_calls;
+        let Some(last) = self.reads.last().map(|at| &calls[*at as usize]) else { return false };
+        !history.is_marked_final(last.invoked)
+            && history.first_final_mark(last.key).is_some_and(|at| at > last.invoked)
+    }
+
     fn key_result(&self, linearizable: bool) -> KeyResult {
         let figures = self.figures();
         let first = |is: &dyn Fn(&Element) -> bool| self.elements.iter().position(is);
-        let result = if let Some(number) = first(&|element| self.is_lost(element)) {
+        let lost = first(&|element| self.is_lost(element));
+        let result = if let Some(number) = lost.filter(|_| !self.lacks_final_read()) {
             KeyResult::invalid(self.lost_violation(number), figures)
         } else if let Some(number) = first(&Element::is_unexpected) {
             KeyResult::invalid(self.unexpected_violation(number), figures)
@@ -259,6 +268,8 @@ impl<'a> Lifetimes<'a> {
             first(&|element| self.is_stale(element)).filter(|_| linearizable)
         {
             KeyResult::invalid(self.stale_violation(number), figures)
+        } else if lost.is_some() {
+            KeyResult::unknown("no final read succeeded, so a missing element may be late", figures)
         } else if let Some(violation) = self.split_ending() {
             KeyResult::invalid(violation, figures)
         } else if first(&|element| self.is_stable(element)).is_none() {

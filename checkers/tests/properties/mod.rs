@@ -19,11 +19,12 @@ const WITHOUT_CHECKER: [&str; 7] = [
 ];
 
 /// Anomalies that only the harness reports.
-const OF_THE_HARNESS: [&str; 4] = [
+const OF_THE_HARNESS: [&str; 5] = [
     anomalies::FAILED_ASSERTION,
     anomalies::FAILED_CHECK,
     anomalies::FAILED_COMMAND,
     anomalies::PROGRESS,
+    anomalies::UNAVAILABLE,
 ];
 
 /// Anomalies of every checker that a promise or `--model` selects, or that watches the nodes.

@@ -49,18 +49,18 @@ impl Bypass {
 
     /// Advice that closes the path.
     pub fn remedy(&self) -> String {
-        const CUTS_ALL: &str = "use --cluster namespace or docker, which cut all TCP and UDP";
         match &self.path {
-            BypassPath::BoundAddress(port) => format!(
-                "let the nodes announce and dial {{address.{port}}}, not {{listen.{port}}}; or \
-                 {CUTS_ALL}"
-            ),
-            BypassPath::OtherPort(_) => {
-                format!("name that port in `ports` and dial its {{address.…}}; or {CUTS_ALL}")
+            BypassPath::BoundAddress(port) => {
+                format!("let the nodes announce and dial {{address.{port}}}, not {{listen.{port}}}")
             }
-            BypassPath::Udp(_) => CUTS_ALL.to_owned(),
-            BypassPath::Unix(_) => "no cluster cuts Unix sockets: let the nodes talk by TCP or \
-                                    UDP, and keep a node's own sockets under {data}"
+            BypassPath::OtherPort(_) => {
+                "name that port in `ports` and dial its {address.…}".to_owned()
+            }
+            BypassPath::Udp(_) => {
+                "the proxies carry no UDP, so let the nodes talk by TCP".to_owned()
+            }
+            BypassPath::Unix(_) => "no cluster cuts Unix sockets: let the nodes talk by TCP, \
+                                    and keep a node's own sockets under {data}"
                 .to_owned(),
         }
     }

@@ -5,8 +5,18 @@ use std::ops::Range;
 /// Ends each word of a command, so that flags are seen with their values.
 pub const WORD_END: char = '\0';
 
+/// Stands in an archive for the path of the home folder.
+pub(crate) const HOME: &str = "[home]";
+
+/// Spaces between words. A text that was pasted from a page may have the second.
+const SPACES: [char; 2] = [' ', '\u{a0}'];
+
+/// Schemes whose addresses look like `USER:PASSWORD@HOST`.
+const SCHEMES_OF_PERSONS: &str = "mailto sip sips xmpp acct";
+
 /// Endings of a word in the name of a secret, as in `PGPASSWORD` or `--requirepass`.
-const SECRET_WORDS: &str = "password passwd passphrase pass pwd pw secret token key credential credentials cookie auth salt";
+const SECRET_WORDS: &str = "password passwd passphrase pass pwd pw secret token key credential \
+                            credentials creds cookie auth salt";
 
 /// Words in a name whose value only describes a secret, or is no secret despite its ending.
 const OTHER_WORDS: &str = "file path dir method mode type plugin converter enabled user username \
@@ -62,18 +72,22 @@ pub fn find_passwords(text: &str) -> Vec<Range<usize>> {
         // A flag, or a line of a configuration file.
         let takes_word = name.starts_with('-') || start == 0 || text[..start].ends_with('\n');
         let place = if text[at..].starts_with("://") {
-            in_address(text, at + 3)
+            in_address(text, at + 3).or_else(|| token_in_address(text, name, at + 3))
+        } else if is_listed(SCHEMES_OF_PERSONS, name) {
+            None
         } else if flags.iter().any(|flag| name.starts_with(flag)) {
             value_at(text, start + 2)
         } else if name == "Bearer" || name == "Basic" {
             value_at(text, at)
-        } else if is_assigned || takes_word && after.starts_with([' ', WORD_END]) {
+        } else if is_assigned
+            || takes_word && (after.starts_with(SPACES) || after.starts_with(WORD_END))
+        {
             let sign = if is_assigned { after.find(['=', ':']).map_or(0, |it| it + 1) } else { 0 };
             let value = value_at(text, text.len() - after.len() + sign);
             let value = value.filter(|it| is_assigned || !text[it.start..].starts_with('-'));
             value.filter(|it| is_secret_name(name, &text[it.clone()]))
         } else if start == 0 && !text.contains("@sha256") && !text.contains("://") {
-            in_address(text, 0)
+            in_address(text, 0).or_else(|| in_bare_address(text, 0))
         } else if text[at..].starts_with(':') && text[..start].ends_with(BEFORE_WORD) {
             in_bare_address(text, start)
         } else {
@@ -97,10 +111,28 @@ fn in_address(text: &str, start: usize) -> Option<Range<usize>> {
     Some(start + user.find(':')? + 1..start + user.len())
 }
 
+/// Token of `https://TOKEN@HOST`. Under other schemes, that is the name of a user.
+fn token_in_address(text: &str, scheme: &str, start: usize) -> Option<Range<usize>> {
+    let address = text[start..].split(['/', ' ', '\n', ',', '"', WORD_END]).next()?;
+    let end = address.rfind('@').filter(|_| is_listed("http https", scheme))?;
+    Some(start..start + end)
+}
+
+/// Password with a `/`, as Base64 has it, in a word that is no path or image.
+fn with_slash(text: &str, start: usize) -> Option<Range<usize>> {
+    let word = text[start..].split([' ', '\n', ',', WORD_END]).next()?;
+    let (user, rest) = word.split_once(':')?;
+    let (password, _) = rest.split_once('@')?;
+    let (first, _) = password.split_once('/')?;
+    let is_path = user.contains('/') || first.is_empty() || first.parse::<u16>().is_ok();
+    let begin = start + user.len() + 1;
+    (!is_path).then_some(begin..begin + password.len())
+}
+
 /// As [`in_address`], for a word without a scheme, which may also be an image or a port.
 fn in_bare_address(text: &str, start: usize) -> Option<Range<usize>> {
     let end = text[start..].find(['"', '\'']).map_or(text.len(), |it| start + it);
-    let place = in_address(&text[..end], start)?;
+    let place = in_address(&text[..end], start).or_else(|| with_slash(&text[..end], start))?;
     let host = &text[place.end + 1..];
     // Redis writes `HOST:PORT@BUS-PORT`.
     let is_port = |word: &str| word.parse::<u16>().is_ok();
@@ -111,7 +143,7 @@ fn in_bare_address(text: &str, start: usize) -> Option<Range<usize>> {
 
 /// The next word or quoted text.
 fn value_at(text: &str, at: usize) -> Option<Range<usize>> {
-    let rest = text[at..].trim_start_matches(' ');
+    let rest = text[at..].trim_start_matches(SPACES);
     let start = text.len() - rest.len();
     let (start, ends) = match rest.chars().next()? {
         WORD_END if text[..at].ends_with('=') => return None,
@@ -140,9 +172,20 @@ mod tests {
             "mysqladmin ping -ps3@é",
             "redis-cli -a 's3@é' ping",
             r#"{"apiKey":"s3@é"}"#,
+            "https://s3@é@git/shop",
+            "tool --creds=s3@é",
+            "redis-server --requirepass\u{a0}s3@é",
         ] {
             let found: Vec<_> = find_passwords(text).into_iter().map(|it| &text[it]).collect();
             assert_eq!(found, ["s3@é"], "{text}");
+        }
+    }
+
+    #[test]
+    fn a_password_before_a_host_may_have_a_slash() {
+        for text in ["app:s3/x@db:5432/shop", "tool --to app:s3/x@db"] {
+            let found: Vec<_> = find_passwords(text).into_iter().map(|it| &text[it]).collect();
+            assert_eq!(found, ["s3/x"], "{text}");
         }
     }
 
@@ -155,6 +198,10 @@ mod tests {
             "mysqladmin --password=\"$(cat /run/secrets/db)\"",
             "PASSWORD_FILE=/etc/pw ALLOW_EMPTY_PASSWORD=yes",
             "--password=\0next\0",
+            "mailto:admin@example.com",
+            "postgres://me@db/shop",
+            "modules:/app/node_modules/@types",
+            "registry:5000/@scope/name",
         ] {
             assert_eq!(find_passwords(text), [], "{text}");
         }

@@ -5,5 +5,5 @@ pub(crate) mod exit_text;
 pub(crate) mod hunt_steps;
 #[cfg(test)]
 mod plan_tests;
-mod regression_head;
+pub(crate) mod regression_head;
 pub(crate) mod schedule_file;

@@ -1,6 +1,7 @@
 //! Suggestions for unknown names.
 
 use tribunal_history::Status;
+use tribunal_history::reading::with_look_alike;
 
 use crate::failure::Failure;
 
@@ -22,7 +23,8 @@ pub fn unknown(kind: &str, typed: &str, known: &[&str]) -> Failure {
         None if known.is_empty() => format!("no {kind} is available here; leave it out"),
         None => format!("known names: {list}"),
     };
-    Failure::new(Status::Usage, format!("unknown {kind} '{typed}'"), help)
+    let message = with_look_alike(&format!("unknown {kind} '{typed}'"), typed, 0);
+    Failure::new(Status::Usage, message, help)
 }
 
 #[cfg(test)]

@@ -75,7 +75,8 @@ const fn explain(exit: Exit) -> (&'static str, &'static str) {
             "interrupted",
             "The command received SIGINT (Ctrl-C), SIGTERM or SIGHUP. It healed all faults and \
              wrote the report, whose status is *unknown* or worse. A second signal, at least \
-             250 ms later, ends a run without judging it.",
+             250 ms later, ends a run without judging it. A virtual world that still runs a minute \
+             after the first is ended too.",
         ),
         _ => panic!("explain the new exit code here"),
     }

@@ -143,8 +143,10 @@ fn slow_test_a_partition_that_leaves_a_path_open_is_no_pass() {
         ("other-port", "on TCP port 7001"),
         ("udp", "on UDP port 7002"),
         ("unix", "through the Unix socket"),
+        ("abstract", "through the Unix socket @"),
     ] {
-        folder.run_with(cut(), &format!("--option route={route}")).exits(2).prints(path);
+        let ended = folder.run_with(cut(), &format!("--option route={route}"));
+        ended.exits(2).prints(path).prints("--cluster namespace, which works here");
     }
 }
 
@@ -152,8 +154,13 @@ fn slow_test_a_partition_that_leaves_a_path_open_is_no_pass() {
 fn a_unix_socket_between_nodes_is_no_pass_on_any_cluster() {
     let Some(folder) = Folder::of(TALKERS) else { return };
     folder.run_with(cut(), "--cluster virtual").exits(0);
-    for cluster in ["virtual", "namespace"] {
-        let ended = folder.run_with(cut(), &format!("--cluster {cluster} --option route=unix"));
+    for (cluster, route) in [
+        ("virtual", "unix"),
+        ("virtual", "abstract"),
+        ("namespace", "unix"),
+        ("namespace", "unix-outside"),
+    ] {
+        let ended = folder.run_with(cut(), &format!("--cluster {cluster} --option route={route}"));
         assert!(!ended.exits(2).prints("Unix socket").stdout.contains("gave up"));
     }
     folder.run("--cluster virtual --nemesis none --time-limit 1s --option route=unix").exits(0);
@@ -171,6 +178,8 @@ fn slow_test_each_node_of_a_pair_is_cut_off_until_the_other_serves() {
     losing.run(&too_short).exits(2).prints("never served without n1");
     let Some(correct) = Folder::of(&PAIR.replace("FILES", "{shared}/copy")) else { return };
     correct.run(&format!("{flags} --seed 1")).exits(0);
+    // A slow node is not away.
+    correct.run(&format!("{} --seed 1", flags.replace("partition", "pause:slow"))).exits(0);
 }
 
 #[test]
@@ -180,6 +189,20 @@ fn slow_test_a_pair_that_is_said_to_vote_is_no_pass_without_a_failover() {
     let Some(folder) = Folder::of(&voting) else { return };
     let flags = "--cluster virtual --nemesis partition --rate 10 --concurrency 1 --seed 1";
     folder.run(flags).exits(2).prints("write votes = false");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_more_replicas_or_a_separate_one_need_a_failover_too() {
+    let flags = "--cluster virtual --nemesis kill --rate 10 --concurrency 1 --seed 1";
+    let losing = PAIR.replace("FILES", "copy");
+    let Some(folder) = Folder::of(&losing.replace("nodes = 2", "nodes = 3")) else { return };
+    folder.run(flags).exits(1);
+    let standby = "[[group]]\nname = 'standby'\nports = { it = 1 }\n\
+                   process = [{ program = 'sh', args = ['-c', 'echo up; exec sleep 999'], ready.line = 'up' }]";
+    let separate = losing.replace("nodes = 2\nvotes = false", "") + standby;
+    folder.tribunal.file("mine/system.toml", &separate);
+    folder.run(flags).exits(2).prints("give standby and its primary one `part-of`");
 }
 
 #[test]
@@ -281,7 +304,23 @@ fn a_command_that_stops_serving_without_a_fault_is_a_violation() {
 }
 
 #[test]
-fn conditions_count_as_in_python_and_a_remark_on_the_build_does_not() {
+fn a_command_that_always_hangs_on_one_node_is_no_pass() {
+    let command =
+        "command = [{ run = ['sh', '-c', 'test {node} = n1 || sleep 9'], within = '1s' }]";
+    let system = script_system("", command).replace("max = 1, default = 1", "max = 2, default = 2");
+    let Some(folder) = Folder::of(&system) else { return };
+    folder.run_calmly().exits(2).prints("hung on n2 without a fault");
+}
+
+#[test]
+fn a_check_that_has_no_node_is_named() {
+    let step = "step = [{ name = 'agree', when = 'check', on = 'others', run = ['false'], violation = 3 }]";
+    let Some(folder) = Folder::of_script("", &format!("{IDLE}\n{step}")) else { return };
+    folder.run_calmly().exits(0).prints("checks did not run: agree");
+}
+
+#[test]
+fn conditions_count_as_in_python_but_a_build_remark_does_not() {
     let go_notice = "Go application under test compiled with CGO enabled";
     for (message, condition, exit) in [
         ("it", "[0]", 0),
@@ -345,6 +384,22 @@ fn a_history_whose_final_reads_all_failed_is_unknown() {
     check(&with_loss[..4], &["--model", "set-full"]).exits(1);
     check(&["write 1", "read 1", failed], &["--model", "register"]).exits(2);
     check(&["write 1", "read 7", failed], &["--model", "register"]).exits(1);
+}
+
+#[test]
+fn failed_final_reads_count_for_their_key_and_hide_no_invention() {
+    let flags = ["--model", "set-full", "--keyed"];
+    let ends = ["read [1 [1]] :final? true", "!read [2 nil] :final? true"];
+    let with = |more: &[&str]| check(&[&["add [1 1]", "add [2 1]"], more, &ends].concat(), &flags);
+    with(&["read [2 [1]]"]).exits(2).prints("none of 1 for 1 of the keys");
+    with(&["read [2 []]"]).exits(2);
+    with(&["read [2 []]", "add [1 2]"]).exits(1).prints("lost");
+    with(&["read [2 [9]]"]).exits(1).prints("unexpected");
+}
+
+#[test]
+fn an_error_of_a_history_names_a_no_break_space() {
+    check(&["write 1 :time\u{a0}1"], &[]).exits(65).prints("has a no-break space");
 }
 
 #[test]

@@ -160,7 +160,7 @@ fn a_wipe_excuses_a_crash_until_the_node_has_served_again() {
 }
 
 #[test]
-fn a_fault_of_another_node_does_not_prolong_the_excuse_of_a_wipe() {
+fn another_nodes_fault_does_not_prolong_the_excuse_of_a_wipe() {
     let Some(servers) = Servers::new() else { return };
     let [wipe] = wipe();
     let kill = json!({

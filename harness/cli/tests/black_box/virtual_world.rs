@@ -244,6 +244,20 @@ fn long_test_an_endless_loop_is_named_and_ends() {
 }
 
 #[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn long_test_one_interrupt_ends_a_world_whose_node_only_computes() {
+    let spins = "print('spins', file=sys.stderr, flush=True)\nn = 0\nwhile True: n += 1";
+    let Some(subject) = Subject::new(spins) else { return };
+    let mut command = subject.command("--seed 1 --nemesis none --recovery-limit 1h");
+    let mut run = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    wait_until("the node spins", || subject.stored("nodes/n1/stderr.log").contains("spins"));
+    kill(Pid::from_raw(run.id().cast_signed()), Signal::SIGINT).unwrap();
+    let interrupted = std::time::Instant::now();
+    assert_eq!(run.wait().unwrap().code(), Some(130));
+    assert!(interrupted.elapsed().as_secs() < 90);
+}
+
+#[test]
 fn systems_outside_the_world_are_refused() {
     let tribunal = Tribunal::new();
     let existing = "name = 'old'\nworkloads = ['register']\nclient = { speaks = 'redis' }\n\

@@ -98,7 +98,8 @@ impl FollowedFile {
             tally.doubt(&self.writer, what);
         } else if is_empty && self.was_closed && self.is_of_running_node {
             let what = "was opened and closed without a line, as by the SDK for C++ if its user does \
-                        not own the file; run Tribunal as that user, or for Docker as root";
+                        not own the file; run Tribunal as that user, or in a container start the \
+                        node as its `user` and Tribunal as root";
             tally.doubt(&self.writer, what);
         } else if is_empty && self.was_opened && self.is_of_running_node {
             tally.warn(&self.writer, "was opened, but no line has arrived");

@@ -66,6 +66,7 @@ impl BypassWatch {
         let owners = self.trees.sockets_of_nodes();
         if owners.keys().any(|inode| !known.contains_key(inode)) {
             self.look_at_tcp(&owners);
+            self.look_at_unix(&owners);
         }
         owners
     }

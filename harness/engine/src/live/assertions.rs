@@ -57,7 +57,7 @@ fn violation(assertion: &Assertion) -> Option<Finding> {
 
 fn unknown(summary: String) -> Finding {
     Finding {
-        checker: "assertions".into(),
+        checker: GateKind::Assertions.to_string(),
         verdict: Verdict::Unknown,
         anomaly: String::new(),
         subject: String::new(),

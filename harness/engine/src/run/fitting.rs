@@ -59,10 +59,10 @@ pub struct Fitting {
     #[doc(hidden)]
     #[serde(default)]
     pub has_unwatched_files: bool,
-    /// Names of the system's test commands that do not run beside this run's client.
+    /// Sentences on what the system's folder declares, but this run leaves out.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub omitted_commands: Vec<String>,
+    pub omissions: Vec<String>,
     /// Place where the run leaves its observations when it ends; `None` if it keeps none.
     #[doc(hidden)]
     #[serde(skip)]
@@ -74,11 +74,9 @@ impl Fitting {
         if let Failover::After(time) = self.times.failover { Some(time) } else { None }
     }
 
-    /// Remark on the commands that did not run.
-    pub(crate) fn row_of_omitted(&self) -> Option<Check> {
-        let names = self.omitted_commands.join(", ");
-        let text = format!("these commands did not run: {names}; choose them with --workload");
-        (!names.is_empty()).then(|| GateKind::Remark.row(text))
+    /// Remarks on what did not run.
+    pub(crate) fn rows_of_omissions(&self) -> impl Iterator<Item = Check> {
+        self.omissions.iter().map(|text| GateKind::Remark.row(text.clone()))
     }
 
     /// Writes into `plan` the faults and the length that the run had.

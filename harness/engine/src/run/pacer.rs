@@ -4,13 +4,14 @@
 //! [`FaultTracker`](super::faults::FaultTracker) then executes them as usual. So the record has the
 //! schedule that really ran.
 
+mod behind_proxies;
 mod more_evidence;
 mod outage;
 mod sequences;
 
 use std::collections::BTreeSet;
 
-use tribunal_history::{Nanos, NodeId, Outcome, Role};
+use tribunal_history::{FaultFamily, Nanos, NodeId, Outcome, PlannedFault, Role, Targets};
 use tribunal_nemesis::fitted_length;
 
 use super::faults::Stage;
@@ -51,6 +52,10 @@ pub(super) struct Pacer {
     /// Families and own faults that have had a fault with a fitted length.
     begun: Vec<String>,
     has_aimed_at_leader: bool,
+    /// Whether such a fault was a partition. A system may notice a kill at once, and a cut never.
+    has_aimed_cut: bool,
+    /// Whether another node took over from a leader that was cut off; `None` if none was.
+    pub(super) replaced_cut_leader: Option<bool>,
     /// Name of each fault that the run has added.
     added: Vec<String>,
     /// Nodes without which the others have acknowledged a change.
@@ -68,10 +73,12 @@ impl Live {
     /// Gives up on failovers, except after the first attempt at a leader. That fault may have come
     /// before the nodes knew each other, as sentinels do only after seconds.
     const fn end_vain_wait(&mut self) {
-        let lacks_failover =
-            self.roles.is_sampling() && self.roles.had_leader && self.roles.failovers == 0;
+        let lacks_failover = self.roles.is_sampling()
+            && self.roles.had_leader
+            && (self.roles.failovers == 0 || matches!(self.pacer.replaced_cut_leader, Some(false)));
         if lacks_failover && !self.pacer.retries_failover {
             (self.pacer.retries_failover, self.pacer.has_aimed_at_leader) = (true, false);
+            self.pacer.has_aimed_cut = false;
         } else {
             self.pacer.gave_up_failover = true;
         }
@@ -160,6 +167,12 @@ impl Run {
                     live.roles.changed,
                 );
                 live.pacer.measure(outage, installed);
+                let is_cut = fault.record.planned.family == FaultFamily::Partition;
+                let took_leader = outage.lost.iter().flatten().any(|it| fault.led_before(*it));
+                if is_cut && took_leader && fault.record.survivable {
+                    let replaced = &mut live.pacer.replaced_cut_leader;
+                    *replaced = (*replaced).max(Some(outage.led.is_some()));
+                }
                 let holds = self.holds(live, outage, now, installed);
                 if holds && heal_at <= now && now + STEP <= self.latest_wait(live, load) {
                     self.faults.prolong(outage.index, now + STEP);
@@ -248,8 +261,26 @@ impl Run {
         }
     }
 
+    /// A fault against the leader, as a cut that leaves it to the proxies if it can be one. After a
+    /// wait in vain it stays as it is, because the proxies may be those who replace a leader.
+    fn sparing_proxies(&self, live: &Live, index: usize, fault: PlannedFault) -> PlannedFault {
+        let may_spare = fault.family == FaultFamily::Partition
+            && !live.pacer.has_aimed_cut
+            && !live.pacer.retries_failover
+            && self.faults.entries[index].aim.group.is_none();
+        let mut random = self.plan.seed.child("nemesis").child("behind proxies").random();
+        match behind_proxies::cut_of_leader(self.topology(), self.roles.roles(), &mut random) {
+            Some(links) if may_spare => PlannedFault { targets: Targets::Links(links), ..fault },
+            _ => fault,
+        }
+    }
+
     fn fit(&mut self, live: &mut Live, index: usize, room: Nanos) {
-        let aimed = self.against_leader(live, index).filter(|_| !live.pacer.has_aimed_at_leader);
+        let is_cut = self.faults.entries[index].record.planned.family == FaultFamily::Partition;
+        let must_aim = !live.pacer.has_aimed_at_leader
+            || is_cut && !live.pacer.has_aimed_cut && !live.fitting.is_own_system;
+        let aimed = self.against_leader(live, index).filter(|_| must_aim);
+        let aimed = aimed.map(|fault| self.sparing_proxies(live, index, fault));
         let has_no_failover = live.pacer.gave_up_failover
             || !live.pacer.retries_failover && self.has_no_failover(live);
         let is_added = index >= self.plan.schedule.faults.len();
@@ -262,6 +293,7 @@ impl Run {
         }
         if let Some(aimed) = aimed {
             (*fault, live.pacer.has_aimed_at_leader) = (aimed, true);
+            live.pacer.has_aimed_cut |= is_cut;
         }
         let mut is_held = !live.fitting.has_fixed_lengths && !has_no_failover;
         let is_free = !live.fitting.has_fixed_lengths && !live.fitting.is_own_system;

@@ -6,20 +6,37 @@ use super::Run;
 use super::faults::FaultEntry;
 use super::fitting::Live;
 
+/// Words in the name of a group that waits to take over from another.
+const STANDBY_WORDS: [&str; 6] = ["replica", "replicas", "slave", "standby", "secondary", "backup"];
+
 impl Run {
     /// Pairs of which one node may take over from the other, whatever the system says about votes.
-    /// Two voters without any other node have nobody to decide for them.
+    /// Two voters without any other node have nobody to decide for them. A larger group behind
+    /// others counts too if it needs no majority, because it may have several replicas.
     pub(super) fn pairs(&self, live: &Live) -> Vec<&Group> {
         let groups = self.topology().groups();
         let is_pair = |group: &&Group| {
             let may_fail_over = if groups.len() == 1 { !group.votes } else { group.holds_state() };
             let mut faults = 0..live.fitting.nemeses.len();
-            group.nodes.len() == 2
+            let is_larger = group.nodes.len() > 2 && !group.votes && !group.serves;
+            (group.nodes.len() == 2 && may_fail_over || is_larger)
                 && group.harmed
-                && may_fail_over
                 && faults.any(|at| self.against_node(live, at, group.nodes[0]).is_some())
         };
         groups.iter().filter(is_pair).collect()
+    }
+
+    /// Group that is named like a replica, although the system is said to need it and every other
+    /// group. No fault then lasts until it takes over.
+    pub(super) fn separate_standby(&self, live: &Live) -> Option<&Group> {
+        let is_standby = |group: &&Group| {
+            let mut words = group.name.split(|it: char| !it.is_ascii_alphabetic());
+            let mut faults = 0..live.fitting.nemeses.len();
+            words.any(|word| STANDBY_WORDS.contains(&word))
+                && !group.serves
+                && faults.any(|at| self.against_node(live, at, group.nodes[0]).is_some())
+        };
+        self.topology().groups().iter().find(is_standby).filter(|_| !live.roles.is_sampling())
     }
 
     /// Node of a pair without which the system has not served yet. It may be the primary.
@@ -39,6 +56,7 @@ impl Run {
         let group = self.topology().group_of(node)?;
         let is_possible = aim.process.is_none()
             && aim.port.is_none()
+            && aim.speed.is_none()
             && aim.group.as_ref().is_none_or(|name| *name == group.name)
             && self.faults.reaches_all(record.planned.id);
         let planned = &record.planned;
@@ -51,8 +69,11 @@ impl Run {
 
     /// Node with state, if the drawn faults of this family have met only proxies and the like.
     pub(super) fn spared_state(&self, live: &Live, family: FaultFamily) -> Option<NodeId> {
-        let groups = self.topology().groups().iter();
-        let holders = groups.filter(|group| group.harmed && group.holds_state());
+        let groups = self.topology().groups();
+        // Some group has the state.
+        let is_unclear = !groups.iter().any(Group::holds_state);
+        let has_state = |group: &Group| group.holds_state() || is_unclear && !group.serves;
+        let holders = groups.iter().filter(|group| group.harmed && has_state(group));
         let holders: Vec<NodeId> = holders.flat_map(|group| group.nodes.clone()).collect();
         let holds = |end| matches!(end, LinkEnd::Node(node) if holders.contains(&node));
         let meets_state = |entry: &FaultEntry| {

@@ -348,6 +348,13 @@ impl History {
         !self.finals.is_empty()
     }
 
+    /// Position of the first operation on this key that is marked as final. O(marks).
+    #[doc(hidden)]
+    pub fn first_final_mark(&self, key: ValueId) -> Option<u32> {
+        let is_of_key = |at: &u32| self.events.get(*at as usize).is_some_and(|it| it.key == key);
+        self.finals.iter().copied().find(is_of_key)
+    }
+
     /// Notes how the operation that was invoked at position `invoked` moved a log's consumer.
     pub fn mark_consumer(&mut self, invoked: u32, mark: ConsumerMark) {
         self.consumer_marks.insert(invoked, mark);

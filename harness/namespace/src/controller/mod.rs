@@ -10,6 +10,7 @@ mod launcher;
 mod namespace_host;
 mod network;
 mod running_node;
+mod unix_watch;
 
 use std::os::fd::OwnedFd;
 use std::os::unix::process::CommandExt;

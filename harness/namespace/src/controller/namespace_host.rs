@@ -9,8 +9,8 @@ use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 use tribunal_cluster::launching::{Spawner, make_folder, sweep_own};
 use tribunal_cluster::{
-    BoxFuture, ClusterError, Host, HostSetup, Ledger, LiveCluster, LiveOptions, NodePlacement,
-    SystemPorts, Unsupported,
+    BoxFuture, Bypass, ClusterError, Host, HostSetup, Ledger, LiveCluster, LiveOptions,
+    NodePlacement, SystemPorts, Unsupported,
 };
 use tribunal_history::{Fault, LinkEnd, Nanos, NodeId, Seed};
 use tribunal_netfault::protocol::{Abilities, Path};
@@ -21,6 +21,7 @@ use tribunal_netfault::{
 use super::hub_inits::HubInits;
 use super::launcher::InitLauncher;
 use super::network::Network;
+use super::unix_watch::UnixWatch;
 use super::{broken, environment};
 use crate::protocol::AGENT_PORT;
 
@@ -78,6 +79,7 @@ pub fn namespace_cluster(options: NamespaceOptions) -> LiveCluster<NamespaceHost
     let host = NamespaceHost {
         options,
         network: None,
+        unix_watch: None,
         abilities: Abilities::default(),
         admin_proxies: Vec::new(),
         timings: Vec::new(),
@@ -90,6 +92,8 @@ pub struct NamespaceHost {
     options: NamespaceOptions,
     /// `None` before the set-up and after the sweep.
     network: Option<Arc<Network>>,
+    /// Only for programs of others, while the network is there.
+    unix_watch: Option<Arc<UnixWatch>>,
     abilities: Abilities,
     /// Proxies without faults, from loopback to the admin channels.
     admin_proxies: Vec<ClientProxy>,
@@ -134,6 +138,8 @@ impl NamespaceHost {
         if options.ports.is_some() {
             // As on the process cluster, a cut of clients applies to all ports of a server.
             ports.client = Path::ALL_PORTS;
+            let watch = UnixWatch::start(&network.namespaces().nodes);
+            self.unix_watch = Some(watch.map_err(|error| broken(&error))?);
         }
         let mut links = AgentLinks::new(ports, options.seed);
         let spawner = Spawner::with_ledger(Arc::clone(&options.ledger))?;
@@ -198,12 +204,14 @@ impl Host for NamespaceHost {
         }
     }
 
-    fn bypasses(&self) -> Vec<tribunal_cluster::Bypass> {
-        tribunal_cluster::Bypass::in_shared_folder(&self.options.ledger)
+    fn bypasses(&self) -> Vec<Bypass> {
+        let seen = self.unix_watch.iter().flat_map(|watch| watch.bypasses());
+        seen.chain(Bypass::in_shared_folder(&self.options.ledger)).collect()
     }
 
     fn sweep(&mut self) -> BoxFuture<'_, Vec<String>> {
         self.admin_proxies.clear();
+        self.unix_watch = None;
         let (network, ledger) = (self.network.take(), Arc::clone(&self.options.ledger));
         let sweep = move || {
             if let Some(network) = network {

@@ -17,8 +17,6 @@ mod source;
 mod staging;
 mod text;
 
-pub(crate) use mask::HOME;
-
 use std::path::PathBuf;
 
 use serde::Serialize;

@@ -18,6 +18,7 @@ mod start;
 mod subject;
 mod targets;
 mod transactions;
+mod unread_keys;
 mod values;
 mod verdict;
 mod warnings;

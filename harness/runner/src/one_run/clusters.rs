@@ -9,6 +9,7 @@ pub(crate) mod world;
 pub use live::LiveParts;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 
 use tribunal_checkers::OneAtATime;
@@ -173,6 +174,17 @@ pub(crate) fn abilities(name: &str) -> Abilities {
 /// Kind of cluster with this name.
 pub(crate) fn find(name: &str) -> Option<&'static ClusterKind> {
     CLUSTERS.iter().find(|cluster| cluster.name == name)
+}
+
+/// Whether the system can run in the built-in cluster with this name.
+pub(crate) fn fits(cluster: &str, system: &dyn SystemUnderTest) -> bool {
+    find(cluster).is_some_and(|it| it.refuses(system).is_none())
+}
+
+/// Whether the system can run in namespaces on this machine. `program` is the executable
+/// `tribunal`. Takes up to a second.
+pub(crate) fn has_namespaces(program: Option<&Path>, system: &dyn SystemUnderTest) -> bool {
+    fits(NAMESPACE, system) && program.is_some_and(|it| tribunal_namespace::probe(it).is_ok())
 }
 
 impl ClusterKind {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use tribunal_history::{BugInfo, Plan, RunState, Setting, Trial, Verdict};
+use tribunal_history::{BugInfo, GateKind, Plan, RunState, Setting, Trial, Verdict};
 use tribunal_systems::{System, is_folder, maelstrom_command};
 
 use crate::one_run::clusters;
@@ -118,7 +118,8 @@ fn remedy(trial: &Trial) -> Option<&str> {
 /// Whether a checker reached its limit of time or memory.
 fn ran_out(trial: &Trial) -> bool {
     let mut unknown = trial.findings.iter().filter(|it| it.verdict == Verdict::Unknown);
-    unknown.any(|it| !it.is_defect() && it.misfit.is_none())
+    let of_assertions = GateKind::Assertions.to_string();
+    unknown.any(|it| !it.is_defect() && it.misfit.is_none() && it.checker != of_assertions)
 }
 
 /// Command that replays a run of the store.

@@ -1,5 +1,6 @@
 //! The `[[claim]]` tables of `system.toml`.
 
+use tribunal_history::reading::with_look_alike;
 use tribunal_history::{ClaimLevel, DiskFault, FaultAim, FaultFamily, Promise, UserMix};
 
 use super::file::{self, SystemFile};
@@ -127,7 +128,8 @@ fn named_faults(
         } else {
             let known: Vec<&str> = usable.map(|it| it.as_str()).chain(defined).collect();
             let help = format!("write one of: {}", known.join(", "));
-            return Err(source.error(name.span(), format!("unknown fault '{text}'"), help));
+            let message = with_look_alike(&format!("unknown fault '{text}'"), text, 0);
+            return Err(source.error(name.span(), message, help));
         }
     }
     if families.contains(&FaultFamily::Disk) {

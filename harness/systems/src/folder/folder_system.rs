@@ -18,7 +18,7 @@ use super::steps::Step;
 use super::template::{Template, Values};
 use super::test_commands::CommandCallers;
 use super::workloads::{WorkloadCommands, WorkloadPrograms};
-use super::{FILES_MAX, files_of, groups};
+use super::{FILES_MAX, copied_files, groups};
 use crate::foreign::{Callers, Foreign, usual_nemesis};
 use crate::json_client::{ClientProgram, JsonCallers, role_source};
 use crate::program::in_path;
@@ -168,7 +168,7 @@ impl FolderSystem {
             let inner = source.strip_prefix(&self.here).unwrap_or(&source).to_path_buf();
             (source, copy.join(inner))
         };
-        files_of(&self.here).into_iter().map(target).collect()
+        copied_files(&self.here).into_iter().map(target).collect()
     }
 
     /// Folder of `system.toml`, as the nodes see it.
@@ -427,7 +427,7 @@ impl Foreign for FolderSystem {
         if images == 0 {
             return Some("system.toml names no image (see `tribunal help own-system`, Containers)");
         }
-        let is_large = files_of(&self.here).len() >= FILES_MAX;
+        let is_large = copied_files(&self.here).len() >= FILES_MAX;
         is_large.then_some("its folder has 1,000 files or more, and each container gets a copy")
     }
 

@@ -108,9 +108,22 @@ pub(crate) fn embedded(text: &'static str) -> FolderSystem {
     FolderSystem::new(described, "/".into(), None)
 }
 
-/// Files in a folder and its subfolders, sorted, at most [`FILES_MAX`]. Leaves out links, and names
-/// that begin with `.` or `_`, such as caches.
-fn files_of(folder: &Path) -> Vec<PathBuf> {
+/// Whether the name begins with `.` or `_`, like those of caches and builds.
+fn is_hidden(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(['.', '_']))
+}
+
+/// Files that nodes on other machines get. Python needs its modules, whatever their names.
+fn copied_files(folder: &Path) -> Vec<PathBuf> {
+    let is_python = |path: &Path| {
+        path.extension().is_some_and(|it| it == "py" || it == "so")
+            || path.join("__init__.py").is_file()
+    };
+    files_of(folder, &|path| is_hidden(path) && !is_python(path))
+}
+
+/// Files in a folder and its subfolders, sorted, at most [`FILES_MAX`]. Leaves out links.
+fn files_of(folder: &Path, is_left_out: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
     let mut files = Vec::new();
     let mut folders = vec![folder.to_path_buf()];
     while let Some(next) = folders.pop()
@@ -119,11 +132,10 @@ fn files_of(folder: &Path) -> Vec<PathBuf> {
         let mut entries: Vec<_> = std::fs::read_dir(next).into_iter().flatten().flatten().collect();
         // The same files must be found on every machine, also if there are too many.
         entries.sort_by_key(std::fs::DirEntry::file_name);
-        for entry in entries {
-            let is_hidden = entry.file_name().to_string_lossy().starts_with(['.', '_']);
+        for entry in entries.into_iter().filter(|entry| !is_left_out(&entry.path())) {
             match entry.file_type() {
-                Ok(kind) if kind.is_dir() && !is_hidden => folders.push(entry.path()),
-                Ok(kind) if kind.is_file() && !is_hidden => files.push(entry.path()),
+                Ok(kind) if kind.is_dir() => folders.push(entry.path()),
+                Ok(kind) if kind.is_file() => files.push(entry.path()),
                 _ => {}
             }
         }
@@ -137,7 +149,7 @@ fn files_of(folder: &Path) -> Vec<PathBuf> {
 /// counts.
 fn digest(folder: &Path) -> Digest {
     let mut all = Vec::new();
-    for path in files_of(folder) {
+    for path in files_of(folder, &is_hidden) {
         let name = path.strip_prefix(folder).unwrap_or(&path).to_string_lossy().into_owned();
         let mut content = Vec::new();
         let file = std::fs::File::open(&path);
@@ -183,6 +195,18 @@ mod tests {
         assert_ne!(second, first);
         std::fs::rename(folder.path().join("a"), folder.path().join("b")).unwrap();
         assert!(![first, second].contains(&digest(folder.path())));
+    }
+
+    #[test]
+    fn a_copy_has_modules_of_python_but_no_caches() {
+        let folder = tempfile::tempdir().unwrap();
+        let names = ["_inner/__init__.py", "__pycache__/a.pyc", "_build/a"];
+        let paths = names.map(|name| folder.path().join(name));
+        for path in &paths {
+            std::fs::create_dir(path.parent().unwrap()).unwrap();
+            std::fs::write(path, "").unwrap();
+        }
+        assert_eq!(copied_files(folder.path()), paths[..1]);
     }
 
     #[test]

@@ -3,7 +3,8 @@
 use super::layout::{Group, Layout};
 use super::products::{CONSUL, ETCD, Tier};
 use super::selection::Kind;
-use super::words::has_word;
+use super::survey::Survey;
+use super::words::{base_name, has_word};
 use super::yaml::{items, scalar};
 
 /// Words in the names of services that take their work from others.
@@ -15,6 +16,15 @@ const APPLICATION_WORDS: &str = "app application api backend web server service"
 /// Words in the names of members that refuse writes.
 pub(super) const REPLICA_WORDS: &str =
     "replica replicas slave slaves standby secondary follower arbiter";
+
+/// Whether a service is a proxy. Without a configuration of its own, nginx only serves pages.
+fn may_forward(service: &Survey<'_>) -> bool {
+    let mut mounts = items(&service.keys["volumes"]).iter();
+    let only_serves = base_name(&service.image) == "nginx"
+        && ["build", "configs", "command"].iter().all(|key| service.keys[key].is_null())
+        && !mounts.any(|it| scalar(&it["target"]).starts_with("/etc"));
+    service.tier() == Tier::Router && !only_serves
+}
 
 impl Layout<'_> {
     /// Position of the group to which clients connect.
@@ -29,7 +39,7 @@ impl Layout<'_> {
             let users = users.map(|it| it.nodes).max().unwrap_or(0);
             let has_back = self.others(group).any(|it| self.uses(group, it));
             // A single service that uses no other one is beside the cluster, not in front of it.
-            let is_involved = group.nodes > 1 || has_back || first.tier() == Tier::Router;
+            let is_involved = group.nodes > 1 || has_back || may_forward(first);
             let is_node = members[0].kind == Kind::Node;
             let only_follows = members.iter().all(|it| has_word(it.survey.name, REPLICA_WORDS))
                 && self.others(group).any(|it| has_word(&it.name, "primary master leader"));

@@ -4,7 +4,7 @@ use tribunal_history::NodeId;
 
 use super::found::Found;
 use super::front::REPLICA_WORDS;
-use super::products::{ETCD, PROXY, REDIS, Tier};
+use super::products::{ELECTING, ETCD, PROXY, REDIS, Tier};
 use super::selection::Kind;
 use super::survey::Survey;
 use super::variables::free_name;
@@ -77,8 +77,10 @@ impl<'a> Layout<'a> {
         layout.choose_serving(found);
         for at in 0..layout.groups.len() {
             let group = &layout.groups[at];
-            // Two voters could lose neither, so a pair is a primary and its replica.
-            layout.groups[at].votes = !layout.is_stateless(group) && group.nodes != 2;
+            let elects = layout.first_of(group).product.is_some_and(|it| ELECTING.contains(&it));
+            // Two voters could lose neither, so other pairs are a primary and its replica.
+            let is_pair = group.nodes == 2 && !elects;
+            layout.groups[at].votes = !layout.is_stateless(group) && !is_pair;
         }
         layout.list_guesses(found);
         layout

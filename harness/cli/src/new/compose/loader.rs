@@ -78,8 +78,9 @@ impl Loader {
             let message = format!("cannot read {}: {error}", path.display());
             Failure::new(Exit::Usage, message, "give the path of a Compose file")
         })?;
-        let mut documents =
-            yaml::parse(&text).map_err(|it| wrong_line(path, it.marker().line(), it.info()))?;
+        let mut documents = yaml::parse(&text).map_err(|it| {
+            wrong_line(path, it.marker().line(), &with_no_break_space(it.info(), &text))
+        })?;
         let file = self.files.len();
         self.files.push((path.into(), text));
         if file >= READS_MAX {
@@ -184,7 +185,18 @@ impl Loader {
 
     fn wrong(&self, file: usize, keys: &[&str], reason: &str) -> Failure {
         let (path, text) = &self.files[file];
-        wrong_line(path, find_key(text, keys).1, &format!("`{}`: {reason}", keys.join(": ")))
+        let reason = with_no_break_space(&format!("`{}`: {reason}", keys.join(": ")), text);
+        wrong_line(path, find_key(text, keys).1, &reason)
+    }
+}
+
+/// Adds the first line of `text` that has a no-break space, which YAML takes for a letter. That
+/// changes the structure, so the error may be at another line.
+fn with_no_break_space(reason: &str, text: &str) -> String {
+    let has_one = |line: &str| line.split('#').next().is_some_and(|it| it.contains('\u{a0}'));
+    match text.lines().position(has_one) {
+        Some(at) => format!("{reason}; line {} has a no-break space (U+00A0)", at + 1),
+        None => reason.to_owned(),
     }
 }
 

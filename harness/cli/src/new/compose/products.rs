@@ -42,6 +42,9 @@ pub(super) const PROXY: Product = (
     None,
 );
 
+/// Servers that elect their leader by a majority, even if they are only two.
+pub(super) const ELECTING: [Product; 6] = [CONSUL, ELASTIC, ETCD, KAFKA, MONGO, ZOOKEEPER];
+
 const PRODUCTS: &[Product] = &[
     REDIS,
     SENTINEL,
@@ -103,10 +106,10 @@ const PRODUCTS: &[Product] = &[
     PROXY,
 ];
 
-/// Usual ports of peers, metrics and consoles, which no client of a well-known server uses.
-pub(super) const SIDE_PORTS: [u16; 28] = [
-    22, 443, 1936, 2380, 2888, 3888, 4369, 4444, 4567, 4568, 6032, 6222, 7199, 8008, 8222, 8300,
-    8301, 8400, 8404, 8600, 9300, 9600, 9999, 15672, 15692, 16379, 18083, 25672,
+/// Usual ports of peers, metrics, debuggers and consoles, which no client of a known server uses.
+pub(super) const SIDE_PORTS: [u16; 31] = [
+    22, 443, 1936, 2380, 2888, 3888, 4369, 4444, 4567, 4568, 5005, 6032, 6222, 7199, 8008, 8222,
+    8300, 8301, 8400, 8404, 8600, 9229, 9300, 9600, 9901, 9999, 15672, 15692, 16379, 18083, 25672,
 ];
 
 /// Ports of protocols that many servers speak: those of MySQL, PostgreSQL, Redis, Cassandra, Kafka

@@ -212,7 +212,8 @@ impl<'a> Service<'a> {
             let is_outside = members.iter().all(|own| own.table != it.table);
             it.kind == Kind::Job || is_outside && !needs_command && survey.mentions(it.survey)
         });
-        if group.nodes > 1 && group.votes && (is_apart || needs_command) && !has_help && !forms {
+        let replicates = group.nodes > 1 && !self.layout.is_stateless(group);
+        if replicates && (is_apart || needs_command) && !has_help && !forms {
             let guess =
                 "the nodes join by themselves; if you run a command for that, add a [[step]]";
             self.found.guess(&group.name, guess);

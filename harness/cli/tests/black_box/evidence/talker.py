@@ -54,14 +54,15 @@ UNIX = (socket.AF_UNIX, socket.SOCK_STREAM)
 open_path(*TCP, (host, int(port)))
 open_path(*TCP, (host, 7001))
 open_path(*UDP, (host, 7002))
-if route == "unix":
-    open_path(*UNIX, f"{shared}/{node}.sock")
+unix = {"unix": f"{shared}/", "unix-outside": f"{shared}/../", "abstract": f"\0{shared}"}
+if route in unix:
+    open_path(*UNIX, f"{unix[route]}{node}.sock")
 routes = {
     "itself": (*TCP, (host, 7001)),
     "bound": (*TCP, (peer_bound, int(port))),
     "other-port": (*TCP, (peer_bound, 7001)),
     "udp": (*UDP, (peer_bound, 7002)),
-    "unix": (*UNIX, f"{shared}/{other}.sock"),
+    **{name: (*UNIX, f"{start}{other}.sock") for name, start in unix.items()},
 }
 threading.Thread(target=greet, args=routes[route]).start()
 print("up", flush=True)

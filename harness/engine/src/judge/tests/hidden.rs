@@ -47,7 +47,7 @@ fn an_allowed_stale_read_hides_no_other_class_on_any_key() {
 }
 
 #[test]
-fn an_allowed_stale_read_hides_no_append_that_is_lost_between_others() {
+fn an_allowed_stale_read_hides_no_append_lost_between_others() {
     for (read, expected) in [("a,b,", None), ("a,c,", Some("lost write"))] {
         let calls = format!(
             r#"put 0 "a,"; append 0 "b,"; append 0 "c,"; get 0 "{read}"; put 0 "d," | get 0 "d,""#

@@ -60,7 +60,9 @@ impl Run {
         (family, name): (FaultFamily, &str),
     ) -> Option<(usize, PlannedFault)> {
         let attempt = live.pacer.added.iter().filter(|it| **it == name).count();
-        if attempt >= ADDED_MAX || name == FaultFamily::Membership.as_str() {
+        // Each node of a larger group needs a fault of its own.
+        let beyond_pairs: usize = self.pairs(live).iter().map(|it| it.nodes.len() - 2).sum();
+        if attempt >= ADDED_MAX + beyond_pairs || name == FaultFamily::Membership.as_str() {
             return None;
         }
         let planned = self.plan.schedule.faults.iter().enumerate();
@@ -102,8 +104,11 @@ impl Run {
         let lacks_failover = self.failover_gate(live).is_some_and(|it| it.has_failed());
         let can_help = !live.pacer.gave_up_failover && !live.fitting.has_fixed_lengths;
         let aimed = |(index, _)| Some((index, self.against_leader(live, index)?));
-        if !lacks_failover || !can_help {
+        if !lacks_failover || !can_help || self.separate_standby(live).is_some() {
             return None;
+        }
+        if live.pacer.replaced_cut_leader == Some(false) && live.roles.failovers > 0 {
+            return usable.clone().find_map(aimed).filter(|_| family == FaultFamily::Partition);
         }
         // A voting pair never serves with one node, so no fault of it would be held.
         let of_pair = || self.untried_of_pairs(live).filter(|it| self.topology().can_lose(*it));

@@ -1,7 +1,7 @@
 //! Gates of a live run that depend on what its system does under faults.
 
 use tribunal_cluster::quantity;
-use tribunal_history::{Check, FaultFamily, GateKind, Nanos, with_thousands};
+use tribunal_history::{Check, FaultFamily, GateKind, Group, Nanos, with_thousands};
 use tribunal_systems::Failover;
 
 use super::{Gate, GateResult, Remedy, Waiver, fault_gates, health_row};
@@ -155,12 +155,24 @@ impl Run {
                 .with_hint(live.failover_hint())
         };
         if live.roles.is_sampling() && faults.any(|at| self.against_leader(live, at).is_some()) {
-            return Some(gate(count > 0, quantity(count, "failover")));
+            let failovers = quantity(count, "failover");
+            return Some(match live.pacer.replaced_cut_leader {
+                Some(false) if count > 0 => gate(false, failovers + ", but none under a partition"),
+                _ => gate(count > 0, failovers),
+            });
+        }
+        if let Some(Group { name, .. }) = self.separate_standby(live) {
+            let mut gate = gate(false, format!("no fault waited for group {name} to take over"));
+            gate.remedy = Remedy::Specific(format!(
+                "give {name} and its primary one `part-of` and votes = false, or state failover = \
+                 \"never\""
+            ));
+            return Some(gate);
         }
         self.pairs(live).first()?;
         let Some(node) = self.untried_of_pairs(live).filter(|_| count == 0) else {
             let figure = match count {
-                0 => "either node of a pair served without the other".to_owned(),
+                0 => "the system served without each replica".to_owned(),
                 _ => quantity(count, "failover"),
             };
             return Some(gate(true, figure));

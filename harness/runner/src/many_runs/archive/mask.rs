@@ -13,6 +13,7 @@ use super::selection::Selection;
 use super::source::{Place, Source};
 use crate::many_runs::shrink::is_private;
 use crate::one_run::store::stored::StoredRun;
+use crate::passwords::HOME;
 use crate::passwords::WORD_END;
 
 /// Passwords of examples, and switches. They are ordinary words of programs and logs.
@@ -26,8 +27,6 @@ const RECORD_WORDS: &str = "read write append enqueue dequeue drain send poll tr
 const INHERITED_BYTES_MIN: usize = 8;
 /// Length from which a secret in a compiled program is no coincidence.
 const COMPILED_BYTES_MIN: usize = 6;
-/// Replacement for the path of the home folder.
-pub(crate) const HOME: &str = "[home]";
 
 pub(super) struct Mask {
     /// Options of the plan whose values stay behind.

@@ -7,7 +7,7 @@ use tribunal_history::{Nanos, Seed};
 use crate::failure::{Failure, usage};
 use crate::many_runs::parallel;
 use crate::one_run::clusters::{
-    Abilities, ClusterKind, NAMESPACE, PROCESS, SIM, VIRTUAL, abilities,
+    Abilities, NAMESPACE, PROCESS, SIM, VIRTUAL, abilities, fits, has_namespaces,
 };
 use crate::one_run::context::Context;
 use crate::one_run::environment;
@@ -15,7 +15,6 @@ use crate::one_run::plan::{PreparedTest, prepare, whole_number};
 use crate::one_run::settings::{BatchSettings, Settings, SiteSettings, keys, parse_time};
 use crate::one_run::store::node_data::DataLimits;
 use crate::one_run::store::shards::Shard;
-use crate::one_run::system::SystemUnderTest;
 
 const DEFAULT_BUDGET: Duration = Duration::from_secs(600);
 /// Budget of a hunt that only `--runs` ends.
@@ -121,8 +120,13 @@ impl PlannedHunt {
         });
         let (plain, cluster) = test_and_cluster(context, settings)?;
         let live_runs = live_runs(own, &cluster)?;
-        let live_cluster = (live_runs > 0)
-            .then(|| if has_namespaces(context, &*plain.system) { NAMESPACE } else { PROCESS });
+        let live_cluster = (live_runs > 0).then(|| {
+            if has_namespaces(context.program.as_deref(), &*plain.system) {
+                NAMESPACE
+            } else {
+                PROCESS
+            }
+        });
         Ok(PlannedHunt {
             fixed: Settings {
                 cluster: Some(cluster.clone()),
@@ -195,15 +199,6 @@ fn live_runs(own: &HuntSettings, cluster: &str) -> Result<i64, Failure> {
     }
 }
 
-fn fits(cluster: &str, system: &dyn SystemUnderTest) -> bool {
-    ClusterKind::named(cluster).is_ok_and(|it| it.refuses(system).is_none())
-}
-
-fn has_namespaces(context: &Context, system: &dyn SystemUnderTest) -> bool {
-    let program = context.program.as_deref();
-    fits(NAMESPACE, system) && program.is_some_and(|it| tribunal_namespace::probe(it).is_ok())
-}
-
 /// A test of the system, and the name of the cluster. Without a choice of the user or the system,
 /// that is the fastest, or else the one with the most faults.
 fn test_and_cluster(
@@ -220,7 +215,7 @@ fn test_and_cluster(
         || system.programs().is_some_and(|it| it.default_cluster().is_some());
     let cluster = if !is_chosen && fits(SIM, system) {
         SIM
-    } else if !is_chosen && has_namespaces(context, system) {
+    } else if !is_chosen && has_namespaces(context.program.as_deref(), system) {
         NAMESPACE
     } else {
         test.cluster.name

@@ -9,11 +9,12 @@ use tribunal_history::assertions::AssertionKind;
 
 use crate::failure::{Failure, at_line, usage};
 use crate::input::read_text;
-use crate::many_runs::archive::HOME;
 use crate::one_run::plan::PreparedTest;
 use crate::one_run::plan::regression_file::Head;
 use crate::one_run::run::FinishedRun;
 use crate::one_run::workload::command_checker::has_passed;
+use crate::passwords::HOME;
+use crate::released::regression_head::property_and_anomaly;
 
 /// Largest number of files, and largest size of one, that are searched for masks.
 const FILES_MAX: usize = 10_000;
@@ -21,7 +22,10 @@ const FILE_BYTES_MAX: u64 = 16 << 20;
 
 /// Reason why a run without a violation says nothing about the failure of its test.
 pub(super) fn unmet(head: &Head, run: &FinishedRun) -> Option<String> {
-    let (property, anomaly) = head.property_and_anomaly()?;
+    let (property, anomaly) = match &head.signature {
+        Some(signature) => (&*signature.property, &*signature.anomaly),
+        None => property_and_anomaly(&head.failure)?,
+    };
     let is_met = match anomaly {
         FAILED_ASSERTION => {
             let must_be_evaluated = |kind| kind != AssertionKind::Unreachable;

@@ -1,9 +1,10 @@
 //! Reasons why a check without a violation is not a pass, or why a violation is not proven.
 
 use tribunal_history::anomalies::{LOST_ELEMENT, LOST_WRITE};
-use tribunal_history::{Check, Finding, History, Verdict};
+use tribunal_history::{Check, Finding, Verdict};
 
 use super::missing_end::MissingEnd;
+use super::unread_keys::UnreadKeys;
 
 /// Models of locks that belong to a process. If a process continues under another number, these
 /// models treat it as a process that does not have the lock.
@@ -39,8 +40,8 @@ pub(super) struct Losses {
     pub renamed: u64,
     /// Whether the file was changed after the run recorded it.
     pub is_changed: bool,
-    /// Number of operations that the history marks as final, if none of them ended `ok`.
-    pub failed_final_reads: usize,
+    /// Keys for which no final read succeeded.
+    pub unread: UnreadKeys,
 }
 
 impl Losses {
@@ -69,8 +70,7 @@ impl Losses {
             let remedy = "correct the lines that the warnings name";
             gates.push(gate("every entry used as it stands", &parts.join(", "), remedy));
         }
-        if self.failed_final_reads > 0 {
-            let figure = format!("none of {}", self.failed_final_reads);
+        if let Some(figure) = self.unread.figure() {
             let remedy = "check a history with successful final reads";
             gates.push(gate("final reads that ended ok", &figure, remedy));
         }
@@ -89,8 +89,8 @@ impl Losses {
             Some("the history was changed since the run")
         } else if self.cut.is_some() && self.end.may_explain(found) {
             Some("the missing end of the history may explain it")
-        } else if self.failed_final_reads > 0
-            && [LOST_ELEMENT, LOST_WRITE].contains(&&*found.anomaly)
+        } else if [LOST_ELEMENT, LOST_WRITE].contains(&&*found.anomaly)
+            && self.unread.concerns(found)
             && self.end.may_explain(found)
         {
             Some("no final read succeeded, so it may only be late")
@@ -121,16 +121,6 @@ impl Losses {
             },
         }
     }
-}
-
-/// Value of [`Losses::failed_final_reads`].
-pub(super) fn failed_final_reads(history: &History) -> usize {
-    if !history.has_final_marks() {
-        return 0;
-    }
-    let mut finals = history.calls();
-    finals.retain(|call| history.is_marked_final(call.invoked));
-    if finals.iter().any(|call| call.result().is_some()) { 0 } else { finals.len() }
 }
 
 /// Makes a failed gate with this name, figure and remedy.

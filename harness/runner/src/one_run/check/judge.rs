@@ -12,7 +12,6 @@ use tribunal_history::{
 use tribunal_workloads::Workload;
 
 use super::dialect::Dialect;
-use super::doubts::failed_final_reads;
 use super::guess::{Guess, worst};
 use super::infer::{Evidence, infer};
 use super::missing_end::MissingEnd;
@@ -23,6 +22,7 @@ use super::settings::ModelFlags;
 use super::subject::{Reading, Subject};
 use super::targets::Target;
 use super::transactions::{isolation_model, needs_real_time, with_unique_writes};
+use super::unread_keys::UnreadKeys;
 use super::verdict::conclude;
 use super::warnings::Warnings;
 use crate::failure::Failure;
@@ -140,7 +140,7 @@ impl Judge<'_> {
         // The levels of a run are those of its claim, not of the flags.
         let hides_future = subject.folder.is_none() && self.flags.hides_future();
         subject.losses.end = MissingEnd::of(&subject.record.history, hides_future);
-        subject.losses.failed_final_reads = failed_final_reads(&subject.record.history);
+        subject.losses.unread = UnreadKeys::of(&subject.record.history);
         conclude(&mut subject, found, model.as_deref().unwrap_or_default());
         subject.trial.timings.push(("check".into(), began.elapsed().into()));
         let status = Status::of_trial(&subject.trial);

@@ -203,7 +203,9 @@ impl Subject {
         let Reading { options, limit, .. } = reading;
         let name = clean(&target.name(), NAME_MAX);
         match target {
-            Target::Input => of_bytes(limit.guard(std::io::stdin()), &name, reading, warnings),
+            Target::Input => {
+                of_bytes((limit.guard(std::io::stdin()), None), &name, reading, warnings)
+            }
             Target::File(path) => match recorded::folder_of(path) {
                 Some(folder) => of_run(folder, reading, warnings),
                 None => of_file(path, &name, reading, warnings),
@@ -255,7 +257,7 @@ fn of_file(
         true => out_of_time(name),
         false => Failure { status: Status::History, ..failure },
     })?;
-    of_bytes(file, name, reading, warnings).map_err(|failure| match failure.status {
+    of_bytes((file, Some(path)), name, reading, warnings).map_err(|failure| match failure.status {
         Status::History if path.ends_with(RESULTS_FILE) => unreadable(
             format!("{name}: it holds Jepsen's results, not a history"),
             "give its folder, or the history.edn in it",
@@ -270,7 +272,7 @@ fn out_of_time(name: &str) -> Failure {
 }
 
 fn of_bytes(
-    from: impl Read,
+    (from, path): (impl Read, Option<&Path>),
     name: &str,
     Reading { options, limit, is_for_programs, parts, .. }: Reading<'_>,
     warnings: &mut Warnings<'_>,
@@ -291,10 +293,25 @@ fn of_bytes(
         if let ReadError::Empty { warnings: messages } = &error {
             messages.iter().skip(1).for_each(|warning| warnings.add(warning.clone()));
         }
-        unreadable(format!("{name}: {error}"), "see `tribunal check --help` for the formats")
+        let line = path.and_then(|path| line_of(&error, path)).unwrap_or_default();
+        let message = reading::with_look_alike(&format!("{name}: {error}"), &line, 0);
+        unreadable(message, "see `tribunal check --help` for the formats")
     })?;
     parsed.warnings.iter().for_each(|warning| warnings.add(warning.clone()));
     Ok(Subject::of_parsed(parsed, name))
+}
+
+/// Text of the line at which the reading of a small file of plain text has failed.
+fn line_of(error: &ReadError, path: &Path) -> Option<String> {
+    const BYTES_MAX: u64 = 16 << 20;
+    let number = match error {
+        ReadError::Line { line, .. } => *line as usize,
+        ReadError::Unknown(_) => 1,
+        _ => return None,
+    };
+    // A pipe cannot be read again.
+    let text = path.is_file().then(|| input::read_text(path, BYTES_MAX).ok())??;
+    text.lines().nth(number.checked_sub(1)?).map(str::to_owned)
 }
 
 fn of_run(

@@ -196,8 +196,8 @@ impl<'a> Symptoms<'a> {
         let row = |result, found, remedy| Row { name: NAME, result, found, remedy };
         let mut checks = self.trial.gates.iter().chain(&self.trial.health);
         if let Some(bypass) = checks.find(|it| it.kind() == GateKind::Separated) {
-            let remedy = "let nodes talk only through {address.PORT}; or, for any TCP and UDP, use \
-                          --cluster namespace";
+            let remedy = "let nodes talk only through {address.PORT}; --cluster namespace also \
+                          cuts other TCP and UDP, but no cluster cuts Unix sockets";
             return row(
                 Judged::Wrong,
                 format!("the nodes bypass the cuts: {}", bypass.figure),

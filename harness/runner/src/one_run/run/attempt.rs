@@ -10,8 +10,8 @@ use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
 use tribunal_engine::{Evidence, Progress, RunFolder, RunOutput, Stall, StoreError, drive_fitted};
 use tribunal_history::{
-    Finding, Plan, PlanFile, Record, RunResult, RunState, Status, StoredTrace, TestFile, Trial,
-    View,
+    Finding, GateKind, Plan, PlanFile, Record, RunResult, RunState, Status, StoredTrace, TestFile,
+    Trial, View,
 };
 use tribunal_reports::accepted_junit;
 
@@ -204,10 +204,22 @@ pub(super) fn judge_live(
         output.harness_errors.extend(written.err().map(|it| it.message));
     }
     output.health.extend(super::assertions::unreported(&prepared.claim(), folder));
+    advise_cluster_that_cuts(prepared, &mut output);
     let mut unrecovered = no_recovery(&output, patience.limit(&prepared.plan));
     output.findings.extend(unrecovered.take_if(|_| patience == Patience::Extended));
     let (trial, record) = post_run::conclude(begun, folder, prepared, output, stall, interrupts);
     (trial, record, unrecovered)
+}
+
+/// Names a cluster without proxies, if the nodes have talked past these.
+fn advise_cluster_that_cuts(prepared: &PreparedTest, output: &mut RunOutput) {
+    let gate = output.summary.gates.iter_mut().find(|it| it.kind() == GateKind::Separated);
+    let Some(gate) = gate.filter(|_| prepared.cluster.name == clusters::PROCESS) else { return };
+    let program = prepared.context.program.as_deref();
+    gate.remedy += match clusters::has_namespaces(program, &*prepared.system) {
+        true => "; or use --cluster namespace, which works here and cuts all TCP and UDP",
+        false => "; or use --cluster docker, which cuts all TCP and UDP",
+    };
 }
 
 /// Performs a simulated run, in virtual time on this thread.

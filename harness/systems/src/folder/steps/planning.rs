@@ -38,6 +38,14 @@ impl FolderSystem {
         })
     }
 
+    /// Names of the `check` steps for the other nodes of a group that has only one.
+    pub(in crate::folder) fn checks_without_node(&self, plan: &Plan) -> Vec<String> {
+        let members = members(&self.described.groups, plan.nodes);
+        let checks = self.described.steps.iter().filter(|it| matches!(it.moment, Moment::Check(_)));
+        let idle = checks.filter(|it| it.on == On::Others && members[it.group].len() == 1);
+        idle.map(|it| it.name.clone()).collect()
+    }
+
     fn steps_of_nodes(&self, plan: &Plan, with_environment: bool) -> Vec<Step> {
         let (members, mut steps) = (members(&self.described.groups, plan.nodes), Vec::new());
         let mut add = |name: &str, nodes: &[NodeId], moment, command: Command| {

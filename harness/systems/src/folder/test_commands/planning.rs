@@ -39,9 +39,29 @@ impl FolderSystem {
         all.iter().filter(takes_part).collect()
     }
 
-    /// Names of the commands that belong to other workloads than the plan's.
+    /// Sentences on the commands and checks that a run leaves out.
     #[doc(hidden)]
-    pub fn omitted_commands(&self, plan: &Plan) -> Vec<String> {
+    pub fn omissions(&self, plan: &Plan) -> Vec<String> {
+        let own = self.tests_of(plan);
+        let undrawn = self.described.tests.iter().filter(|it| it.is_alternative);
+        let undrawn = undrawn.filter(|test| own.iter().all(|it| it.name != test.name));
+        // In a load of commands, their checker names the others.
+        let has_client = self.load_commands(plan).is_empty();
+        let of_other_workloads = if has_client { self.omitted_commands(plan) } else { Vec::new() };
+        let omitted = [
+            ("commands", of_other_workloads, "choose them with --workload"),
+            ("commands", undrawn.map(|it| it.name.clone()).collect(), "other seeds draw them"),
+            ("checks", self.checks_without_node(plan), "they need more --nodes"),
+        ];
+        let omitted = omitted.into_iter().filter(|(_, names, _)| !names.is_empty());
+        let sentence = |(kind, names, advice): (_, Vec<String>, _)| {
+            format!("these {kind} did not run: {}; {advice}", names.join(", "))
+        };
+        omitted.map(sentence).collect()
+    }
+
+    /// Names of the commands that belong to other workloads than the plan's.
+    pub(in crate::folder) fn omitted_commands(&self, plan: &Plan) -> Vec<String> {
         let own = self.tests_of(plan);
         let loads = self.described.tests.iter().filter(|it| it.when.phase() == TestPhase::Load);
         let names = loads.map(|it| it.name.clone());

@@ -46,21 +46,23 @@ impl World {
     pub(in crate::supervisor) fn note_socket_name(&mut self, call: &Call) {
         let Some(name) = socket_name(call) else { return };
         let is_abstract = name.starts_with(&[0]);
-        let sockets = &mut self.machines.names.sockets;
-        let binders = sockets.get(&name).map_or(&[][..], Vec::as_slice);
+        let binders = self.machines.names.sockets.get(&name).map_or(&[][..], Vec::as_slice);
         // Nodes can have one path on different disks.
         let is_own = binders.contains(&call.host);
         let other = binders.first().copied().filter(|_| !is_own);
         if other.is_some() && is_abstract {
             self.shared_gap(call.host, "an abstract Unix socket of another node");
-        } else if call.number == libc::SYS_bind {
-            if !is_own && sockets.len() < NAMES_MAX {
+        }
+        if call.number == libc::SYS_bind {
+            let sockets = &mut self.machines.names.sockets;
+            let is_taken = other.is_some() && is_abstract;
+            if !is_own && !is_taken && sockets.len() < NAMES_MAX {
                 sockets.entry(name).or_default().push(call.host);
             }
         } else if let Some((from, to)) = call.host.node().zip(other.and_then(HostId::node))
             && self.ending.bypasses.len() < Bypass::KEPT_MAX
         {
-            let path = BypassPath::Unix(String::from_utf8_lossy(&name).into_owned());
+            let path = BypassPath::Unix(String::from_utf8_lossy(&name).replace('\0', "@"));
             self.ending.bypasses.insert(Bypass { path, from: Some(from), to: Some(to) });
         }
     }

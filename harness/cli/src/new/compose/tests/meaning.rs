@@ -71,7 +71,22 @@ fn a_proxy_may_be_named_after_its_servers() {
 fn coordinators_without_state_need_no_majority() {
     let services = "c: {image: arangodb, scale: 2, command: --cluster.my-role COORDINATOR}";
     check(services, &["c: one node is enough"]);
-    check("coordinator: {image: citus, scale: 2}", &["coordinator: needs a majority"]);
+    check("coordinator: {image: citus, scale: 3}", &["coordinator: needs a majority"]);
+}
+
+#[test]
+fn a_pair_needs_a_majority_only_if_its_server_elects() {
+    check("db: {image: postgres, scale: 2}", &["db: one node is enough"]);
+    check("db: {image: etcd, scale: 2}", &["db: needs a majority"]);
+}
+
+#[test]
+fn clients_avoid_debuggers_and_a_server_of_pages() {
+    check("a: {image: own, ports: [5005, 9229, 3000]}", &["client = 3000"]);
+    check(
+        "r: {image: redis, scale: 3}\n  docs: {image: nginx, ports: [80], volumes: ['./d:/srv']}",
+        &["client = 6379"],
+    );
 }
 
 #[test]

@@ -32,6 +32,8 @@ const REAL_TIME_MIN: Duration = Duration::from_secs(600);
 const SLOWDOWN_MAX: u32 = 30;
 /// Time between two looks at the interrupts.
 const INTERRUPT_INTERVAL: Duration = Duration::from_millis(50);
+/// Real time in which an interrupted world must end. A node that only computes stops its clock.
+const WIND_DOWN_MAX: Duration = Duration::from_secs(60);
 /// Number of bytes that are kept of the controller's standard error.
 const ERROR_BYTES_MAX: u64 = 2_000;
 
@@ -238,7 +240,8 @@ impl Launch<'_> {
     }
 }
 
-/// Lets the first interrupt end the load of a first run. Every other one ends the world.
+/// Lets the first interrupt end the load of a first run. Every other one ends the world, as does
+/// the first after [`WIND_DOWN_MAX`].
 fn pass_interrupts(
     counter: &InterruptCounter,
     world: &Interrupter,
@@ -246,11 +249,16 @@ fn pass_interrupts(
     ended: &Receiver<()>,
 ) {
     let mut passed = 0;
+    let mut deadline = None;
     while ended.recv_timeout(INTERRUPT_INTERVAL) == Err(RecvTimeoutError::Timeout) {
         let count = counter.interrupts().load(Ordering::Relaxed);
         match count {
+            _ if deadline.is_some_and(|it| Instant::now() >= it) => world.kill(),
             _ if count == passed => {}
-            1 if is_first => world.interrupt(),
+            1 if is_first => {
+                deadline = Some(Instant::now() + WIND_DOWN_MAX);
+                world.interrupt();
+            }
             _ => world.kill(),
         }
         passed = count;

@@ -17,6 +17,7 @@ const SETTLING_TIME: Nanos = Nanos::from_secs(30);
 
 /// The first such run of each command. It counts only if the command has had an answer from the
 /// same node since the last disturbance, because a system needs time after its start and a heal.
+/// A command that hangs on a node and never has an answer from it is *unknown*.
 pub(super) fn without_faults(record: &Record) -> Vec<Finding> {
     let history = &record.history;
     let disturbed = disturbed_times(record);
@@ -26,6 +27,7 @@ pub(super) fn without_faults(record: &Record) -> Vec<Finding> {
     let mut answered = BTreeMap::new();
     let mut earlier_answers = BTreeMap::new();
     let mut findings = BTreeMap::new();
+    let mut calm_hangs = BTreeMap::<_, usize>::new();
     for (position, event) in (0..).zip(history.events()) {
         if event.kind == EventKind::Invoke {
             running.insert(event.process, event);
@@ -39,7 +41,11 @@ pub(super) fn without_faults(record: &Record) -> Vec<Finding> {
                 answered.insert((call.function, call.node), call.time);
                 continue;
             }
-            Some(error) if error == ErrorClass::Timeout.as_str() => "did not end in time",
+            Some(error) if error == ErrorClass::Timeout.as_str() => {
+                *calm_hangs.entry((call.function, call.node)).or_default() +=
+                    usize::from(is_calm(call.time, event.time));
+                "did not end in time"
+            }
             Some(error) if error == ErrorClass::Rejected.as_str() => "found the system unavailable",
             _ => continue,
         };
@@ -57,6 +63,15 @@ pub(super) fn without_faults(record: &Record) -> Vec<Finding> {
         details.push(format!("[TRIBUNAL_SEED was {}]", history.value(call.value)));
         let finding = own_finding(&checker_of(name), Verdict::Invalid, UNAVAILABLE, summary);
         findings.entry(name).or_insert(Finding { at: Some(event.time), details, ..finding });
+    }
+    calm_hangs.retain(|place, count| *count > 0 && !answered.contains_key(place));
+    for (function, node) in calm_hangs.into_keys() {
+        let name = history.function_name(function);
+        let Some(node) = node else { continue };
+        let summary =
+            format!("command '{name}' hung on {node} without a fault, and never passed there");
+        let finding = || own_finding(&checker_of(name), Verdict::Unknown, "", summary);
+        findings.entry(name).or_insert_with(finding);
     }
     findings.into_values().collect()
 }
