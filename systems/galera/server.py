@@ -1,7 +1,7 @@
 """Starts a server of MariaDB. The first node creates the database and the cluster, and the others join.
 
-Usage: server.py DATA INDEX LISTEN NODES OPTIONS, with the node's folder, the arguments of relay.py,
-and options for Galera, separated by semicolons.
+Usage: server.py DATA INDEX LISTEN NODES OPTIONS, with the node's folder, the first three arguments
+of relay.py, and options for Galera, separated by semicolons.
 """
 
 import os
