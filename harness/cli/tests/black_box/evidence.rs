@@ -230,6 +230,18 @@ fn a_regression_test_sets_its_own_argument_in_a_longer_list() {
     folder.unpack();
     folder.retest(&system("seq 1000; echo bad")).exits(1);
     folder.retest(&system("seq 1000")).exits(2);
+    // Neither a fault that draws its argument nor one of another kind stands for it.
+    let path = folder.here.join("bug/regression.json");
+    let mut file: serde_json::Value =
+        serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+    let faults = file["plan"]["schedule"]["faults"].as_array_mut().unwrap();
+    let mut other = faults[0].clone();
+    (other["id"], other["argument"]) = (9.into(), 1.into());
+    (other["at"], other["lasts"]) = (json!({ "time": "1ms" }), "100ms".into());
+    faults.insert(0, other);
+    std::fs::write(path, file.to_string()).unwrap();
+    folder.retest(&system("seq 1000")).exits(2);
+    folder.run("--plan HERE/bug/regression.json --runs 1 --nemesis pause").exits(2);
 }
 
 #[test]
@@ -240,6 +252,14 @@ fn a_regression_test_passes_only_if_its_assertion_is_evaluated() {
     folder.retest(&script_system(&report("sorted", "true"), IDLE)).exits(0);
     let other = script_system(&report("other", "true"), IDLE);
     folder.retest(&other).exits(2).prints("no program evaluated assertion 'sorted'");
+    let harmless = report("sorted", "true").replace("always", "sometimes");
+    folder.retest(&script_system(&harmless, IDLE)).exits(2);
+    let allowing =
+        format!("{IDLE}\nclaim = [{{ faults = ['kill'], allows = ['failed assertion'] }}]");
+    folder
+        .retest(&script_system(&report("sorted", "false"), &allowing))
+        .exits(2)
+        .prints("now allows");
 }
 
 #[test]
@@ -262,10 +282,18 @@ fn a_regression_test_passes_only_if_its_command_runs() {
 fn an_archive_asks_for_the_values_that_it_has_masked() {
     let more = format!("options = {{ api-token = 'Tulip7Harbour' }}\n{IDLE}");
     let Some(folder) = Folder::of_script(&report("sorted", "false"), &more) else { return };
+    folder.tribunal.file("mine/word.txt", "Tulip7Harbour\n");
+    folder.tribunal.file("mine/score.py", "print(goals[home])");
     folder.run_calmly().exits(1);
     folder.unpack();
-    let ended = folder.call("run --plan HERE/bug/regression.json --system HERE/bug/system/mine");
-    ended.exits(64).prints("system.toml:4: the archive has left out a value");
+    let retest =
+        || folder.call("run --plan HERE/bug/regression.json --system HERE/bug/system/mine");
+    for (name, line) in [("system.toml", 4), ("word.txt", 1)] {
+        retest().exits(64).prints(&format!("{name}:{line}: the archive has left out a value"));
+        let copy = folder.here.join("bug/system/mine").join(name);
+        std::fs::copy(folder.here.join("mine").join(name), copy).unwrap();
+    }
+    retest().exits(1);
 }
 
 #[test]

@@ -211,9 +211,11 @@ impl Run {
         // A fault that meets two leaders is a good test, so only the final reads wait for rivals.
         let disagreements =
             live.roles.healthy.disagreements(self.roles.roles(), &self.faults.departed());
-        if outage.has_answered
-            && (!has_roles || disagreements.iter().all(Disagreement::is_of_rivals))
-        {
+        // But a later fault may bring a deposed leader back, with the writes that only it has.
+        let targets = &self.faults.entries[outage.index].record.planned.targets;
+        let has_spared_proxies = matches!(targets, Targets::Links(_));
+        let may_stay = |it: &Disagreement| it.is_of_rivals() && !has_spared_proxies;
+        if outage.has_answered && (!has_roles || disagreements.iter().all(may_stay)) {
             let took = outage.recovered.get_or_insert(now).since(healed);
             live.pacer.recovery = live.pacer.recovery.max(Some(took));
         }

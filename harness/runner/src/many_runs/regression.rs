@@ -3,8 +3,11 @@
 
 mod conditions;
 mod exact_run;
+mod masked_files;
 mod own_failure;
 mod runs;
+
+pub(crate) use masked_files::MaskedFiles;
 
 use std::path::Path;
 
@@ -118,7 +121,9 @@ fn perform(
     let single =
         Settings { batch: BatchSettings::default(), stop_on_violation, ..settings.clone() };
     let (mut prepared, single) = prepare_run(context, &single)?;
-    conditions::require_masked_values(path, &prepared)?;
+    if let Some(folder) = prepared.system.folder() {
+        masked_files::require_values(path, folder.path())?;
+    }
     own_failure::uncover(&file.head, &mut prepared);
     // A hunt has checked its own flags.
     if earlier.is_none() {
@@ -132,7 +137,7 @@ fn perform(
     let Some(Repeated { failed, passed, comparison }) =
         exact_run::repeat(&file, &prepared, &single)?
     else {
-        return search(head, (asked, earlier), runs, pool, (&prepared, &single), &counter)
+        return search(&file, (asked, earlier), runs, pool, (&prepared, &single), &counter)
             .map(Some);
     };
     let mut retested = if let Some(failed) = failed {
@@ -148,7 +153,8 @@ fn perform(
         }
         // The plan's own seed may be that of the exact run.
         prepared.vary_seed(1);
-        let mut found = search(head, (asked, earlier), runs, pool, (&prepared, &single), &counter)?;
+        let mut found =
+            search(&file, (asked, earlier), runs, pool, (&prepared, &single), &counter)?;
         if found.streak.made != earlier.made {
             found.sentence += &format!("\n  {why} it searched with new seeds");
         }
@@ -186,13 +192,14 @@ fn ended_by_exact_run(
 
 /// Repeats the plan until it fails, or until enough runs have passed.
 fn search(
-    head: &Head,
+    file: &Regression,
     (asked, earlier): (u64, Streak),
     mut runs: Runs,
     pool: Pool<u64>,
     (prepared, single): (&PreparedTest, &Settings),
     counter: &InterruptCounter,
 ) -> Result<Retested, Failure> {
+    let head = &file.head;
     let needed = asked.max(earlier.needed);
     let left = needed.saturating_sub(earlier.passed).max(1);
     let (faults, is_scripted) = (head.effective_faults, prepared.plan.script.is_some());
@@ -204,7 +211,7 @@ fn search(
     };
     let mut repetitions = Repetitions {
         runs: &mut runs,
-        head,
+        file,
         prepared,
         settings: single,
         stop: counter,
@@ -227,8 +234,9 @@ fn search(
     if status == Status::Valid && (needed as i64) < head.runs {
         sentence += &format!(", but only {} would show that the failure is gone", head.runs);
     }
-    let mut arguments = prepared.test().faults.values().map(|aim| &aim.argument);
-    if status == Status::Valid && arguments.any(|it| matches!(it, Some(Argument::Drawn(_)))) {
+    let arguments: Vec<_> = prepared.test().faults.values().flat_map(|it| &it.argument).collect();
+    let are_drawn = arguments.iter().all(|it| matches!(it, Argument::Drawn(_)));
+    if status == Status::Valid && !arguments.is_empty() && are_drawn {
         sentence += "\n  the file only draws the `argument` of a fault, so this build may have got \
                      another; write its text there";
     }

@@ -17,6 +17,7 @@ use super::staging::Staging;
 use crate::failure::{Failure, usage};
 use crate::input::read_text;
 use crate::many_runs::job::carried::{real, with_neighbours};
+use crate::many_runs::regression::MaskedFiles;
 use crate::one_run::store::programs::ELF;
 
 /// Largest number of files and folders that are examined.
@@ -231,6 +232,7 @@ impl Selection {
         report: &mut BugReport,
     ) -> Result<(), Failure> {
         let mut left_out = self.left_out.clone();
+        let mut masked_files = MaskedFiles::default();
         for (path, content) in &self.files {
             let name = self.name_of(path);
             match as_text(content) {
@@ -239,6 +241,7 @@ impl Selection {
                     let masked = mask.source(text);
                     if masked != text {
                         report.supply.push(format!("own values for [secret] or [home] in {name}"));
+                        masked_files.add(&name, text);
                     }
                     staging.write(&name, masked.as_bytes())?;
                 }
@@ -251,6 +254,9 @@ impl Selection {
             if is_executable(path) {
                 staging.make_executable(&name)?;
             }
+        }
+        if let Some(text) = masked_files.text() {
+            staging.write(MaskedFiles::FILE, text.as_bytes())?;
         }
         for folder in self.folders.iter().rev() {
             staging.keep_folder(&self.name_of(folder))?;

@@ -1,24 +1,13 @@
 //! Conditions without which the failure of a regression test cannot show.
 
-use std::path::Path;
-
-use tribunal_cluster::Secrets;
-use tribunal_history::Verdict;
 use tribunal_history::anomalies::{FAILED_ASSERTION, FAILED_CHECK, FAILED_COMMAND, UNAVAILABLE};
 use tribunal_history::assertions::AssertionKind;
+use tribunal_history::{Argument, Effect, FaultRecord, Record, RunPlan, Verdict};
 
-use crate::failure::{Failure, at_line, usage};
-use crate::input::read_text;
-use crate::one_run::plan::PreparedTest;
 use crate::one_run::plan::regression_file::Head;
 use crate::one_run::run::FinishedRun;
 use crate::one_run::workload::command_checker::has_passed;
-use crate::passwords::HOME;
 use crate::released::regression_head::property_and_anomaly;
-
-/// Largest number of files, and largest size of one, that are searched for masks.
-const FILES_MAX: usize = 10_000;
-const FILE_BYTES_MAX: u64 = 16 << 20;
 
 /// Reason why a run without a violation says nothing about the failure of its test.
 pub(super) fn unmet(head: &Head, run: &FinishedRun) -> Option<String> {
@@ -31,6 +20,7 @@ pub(super) fn unmet(head: &Head, run: &FinishedRun) -> Option<String> {
             let must_be_evaluated = |kind| kind != AssertionKind::Unreachable;
             let all = run.assertions();
             match all.iter().find(|it| it.checker() == property) {
+                Some(own) if !own.kind.can_fail() => false,
                 Some(own) => own.first_true.is_some() || !must_be_evaluated(own.kind),
                 None => !head.assertion_kind.is_none_or(must_be_evaluated),
             }
@@ -40,8 +30,11 @@ pub(super) fn unmet(head: &Head, run: &FinishedRun) -> Option<String> {
             let mut findings = run.trial.findings.iter();
             findings.any(|it| it.checker == property && it.verdict == Verdict::Valid)
         }
-        _ => true,
+        _ => return None,
     };
+    if run.trial.expected.iter().any(|it| it.finding.checker == property) {
+        return Some(format!("{property} still fails, but the claim now allows that"));
+    }
     // The failure itself may be a known finding.
     let has_failed = run.trial.violations().any(|it| it.checker == property);
     (!is_met && !has_failed).then(|| match (anomaly, head.assertion_kind) {
@@ -56,51 +49,19 @@ pub(super) fn unmet(head: &Head, run: &FinishedRun) -> Option<String> {
     })
 }
 
-/// Refuses a system in which an archive has masked a value. `plan` is the file of the test.
-///
-/// # Errors
-/// Names the first such line.
-pub(super) fn require_masked_values(plan: &Path, prepared: &PreparedTest) -> Result<(), Failure> {
-    let Some(here) = prepared.system.folder().map(|it| it.path()) else { return Ok(()) };
-    // Outside an archive, the user's own programs may well contain these words.
-    let unpacked = plan.with_file_name("system").canonicalize().ok();
-    let mut paths = vec![here.join("system.toml")];
-    paths.extend(unpacked.filter(|it| here.starts_with(it)));
-    paths.reverse();
-    for _ in 0..FILES_MAX {
-        let Some(path) = paths.pop() else { break };
-        if let Ok(entries) = std::fs::read_dir(&path) {
-            let first_new = paths.len();
-            paths.extend(entries.flatten().map(|entry| entry.path()));
-            paths[first_new..].sort();
-        } else if path.is_file() && path.extension().is_none_or(|it| it != "md") {
-            let text = read_text(&path, FILE_BYTES_MAX).unwrap_or_default();
-            if let Some((number, mask)) = first_mask(&text) {
-                let message = format!("the archive has left out a value here, and put {mask}");
-                let help = "write your own value in its place, or ask the sender for it";
-                return Err(at_line(&path, number, usage(message, help)));
-            }
-        }
-    }
-    Ok(())
-}
-
-/// Number of the first line with a mask, and that mask.
-fn first_mask(text: &str) -> Option<(usize, &'static str)> {
-    (1..).zip(text.lines()).find_map(|(number, line)| {
-        // On a line of its own, it is the heading of a section.
-        let is_in_line = |mask: &&str| line.contains(mask) && line.trim() != *mask;
-        Some((number, [Secrets::MASK, HOME].into_iter().find(is_in_line)?))
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_heading_of_a_section_is_no_mask() {
-        assert_eq!(first_mask("[secret]\n [home]\nkey = 1"), None);
-        assert_eq!(first_mask("[secret]\npath = \"[home]/db\""), Some((2, HOME)));
-    }
+/// Number of the faults of a run that had an effect, and are of a kind that the test has. If the
+/// test names arguments, a fault that only draws one was no part of the failure.
+pub(super) fn effective_faults(test: &RunPlan, record: &Record) -> usize {
+    let (planned, aims) = test.to_released();
+    let is_named =
+        |effect: &Effect| matches!(effect, Effect::Own { argument: Some(Argument::Named(_)), .. });
+    let names_arguments = test.faults.iter().any(|fault| is_named(&fault.effect));
+    let counts = |fault: &&FaultRecord| {
+        let aim = record.test().aim(fault.planned.id);
+        let is_filler = names_arguments && matches!(aim.argument, Some(Argument::Drawn(_)));
+        let mut alike =
+            planned.schedule.faults.iter().filter(|it| it.family == fault.planned.family);
+        !is_filler && alike.any(|it| aims.aim(it.id).own == aim.own)
+    };
+    record.faults.iter().filter(|fault| fault.is_effective()).filter(counts).count()
 }

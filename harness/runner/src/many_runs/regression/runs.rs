@@ -14,7 +14,7 @@ use crate::observer::interrupts::InterruptCounter;
 use crate::one_run::clusters::abilities;
 use crate::one_run::context::Context;
 use crate::one_run::environment::wall_clock;
-use crate::one_run::plan::regression_file::Head;
+use crate::one_run::plan::regression_file::Regression;
 use crate::one_run::plan::{PreparedTest, Purpose};
 use crate::one_run::run::known::unsearched;
 use crate::one_run::run::sim_summary::summarize;
@@ -45,7 +45,7 @@ pub(crate) type KeptRun = (FinishedRun, RunLine);
 /// Runs that repeat the plan of a test.
 pub(super) struct Repetitions<'a> {
     pub(super) runs: &'a mut Runs,
-    pub(super) head: &'a Head,
+    pub(super) file: &'a Regression,
     pub(super) prepared: &'a PreparedTest,
     pub(super) settings: &'a Settings,
     pub(super) stop: &'a InterruptCounter,
@@ -106,8 +106,8 @@ impl Series for Repetitions<'_> {
                 _ => "no violation",
             };
             context.say(format!("[{number:>3}/{}]  {result}", self.runs.needed.max(number)));
-            let unmet = conditions::unmet(self.head, &done);
-            self.runs.add(self.prepared, &done.trial, &done.record, unmet);
+            let unmet = conditions::unmet(&self.file.head, &done);
+            self.runs.add((self.file, self.prepared), &done.trial, &done.record, unmet);
         }
         self.runs.keep_if_stuck(self.prepared, self.settings, done);
         Ok(Flow::GoOn)
@@ -125,7 +125,7 @@ impl Repetitions<'_> {
             self.runs.stuck.is_none() && summarize(prepared, &trial, &record).is_stuck;
         let is_kept = is_first_stuck || ends_test(&RunResult::of(&trial), &trial);
         if !is_kept {
-            self.runs.add(prepared, &trial, &record, None);
+            self.runs.add((self.file, prepared), &trial, &record, None);
         }
         is_kept
     }
@@ -155,7 +155,7 @@ impl Runs {
     /// `unmet` is a condition of the failure that the run lacked.
     fn add(
         &mut self,
-        prepared: &PreparedTest,
+        (file, prepared): (&Regression, &PreparedTest),
         trial: &Trial,
         record: &Record,
         unmet: Option<String>,
@@ -172,6 +172,7 @@ impl Runs {
         let gate = gate.map(|gate| format!("gate {}: {}", gate.name, gate.figure));
         let doubt = gate.or_else(|| finding.map(|it| it.summary.clone()));
         let mut summary = summarize(prepared, trial, record);
+        summary.effective_faults = conditions::effective_faults(&file.plan, record);
         if has_nothing_to_judge {
             summary.status = Status::Valid;
         } else if let Some(doubt) = doubt {
