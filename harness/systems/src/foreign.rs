@@ -212,10 +212,10 @@ pub trait Callers: Debug + Send + Sync {
     /// Client of this process, connected to `node` at `endpoint`.
     fn caller(&self, process: ProcessId, node: NodeId, endpoint: SocketAddr) -> Box<dyn Caller>;
 
-    /// Number of the clients' programs that hung, and were replaced.
+    /// For each program of a client that hung and was replaced, the end of its time limit.
     #[doc(hidden)]
-    fn replaced(&self) -> u64 {
-        0
+    fn replaced(&self) -> Vec<tokio::time::Instant> {
+        Vec::new()
     }
 
     /// Ends the processes that the clients started, and returns the clients' errors. These are

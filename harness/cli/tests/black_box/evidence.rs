@@ -193,6 +193,22 @@ fn slow_test_a_pair_that_is_said_to_vote_is_no_pass_without_a_failover() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_pair_without_other_nodes_needs_a_failover_too() {
+    let flags = "--cluster virtual --nemesis partition --rate 10 --concurrency 2 --seed 1";
+    let voting = TALKERS.replace("times = { failover = \"never\" }", "");
+    let Some(folder) = Folder::of(&voting) else { return };
+    folder.run(flags).exits(2).prints("write votes = false");
+    let (keys, process) = voting.split_once("[[process]]").unwrap();
+    let is_of_group = |line: &&str| line.starts_with("nodes") || line.starts_with("ports");
+    let (of_group, others): (Vec<_>, Vec<_>) = keys.lines().partition(is_of_group);
+    let group = format!("[[group]]\nname = 'pair'\nvotes = false\n{}", of_group.join("\n"));
+    let system = format!("{}\n{group}\n[[group.process]]{process}", others.join("\n"));
+    folder.tribunal.file("mine/system.toml", &system);
+    folder.run(flags).exits(0);
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn slow_test_more_replicas_or_a_separate_one_need_a_failover_too() {
     let flags = "--cluster virtual --nemesis kill --rate 10 --concurrency 1 --seed 1";
     let losing = PAIR.replace("FILES", "copy");
@@ -363,6 +379,17 @@ fn conditions_count_as_in_python_but_a_build_remark_does_not() {
 }
 
 #[test]
+fn a_second_sdk_in_a_world_erases_no_assertion_of_the_first() {
+    let first = report("it", "false");
+    let second = report("it", "true ");
+    for empties in [": >", "truncate -s 0 "] {
+        let script = format!("{first}; {empties}$ANTITHESIS_SDK_LOCAL_OUTPUT; {second}");
+        let Some(folder) = Folder::of_script(&script, IDLE) else { return };
+        folder.run_calmly().exits(1);
+    }
+}
+
+#[test]
 fn an_sdk_that_has_opened_its_file_in_vain_is_named() {
     for (script, exit, words) in [
         ("chmod 644 $ANTITHESIS_SDK_LOCAL_OUTPUT", 2, "in a buffer"),
@@ -385,6 +412,12 @@ fn slow_test_a_client_that_hangs_is_replaced() {
     folder.tribunal.file("mine/client.py", &client);
     let flags = "--cluster virtual --seed 1 --nemesis none --time-limit 15s --rate 10";
     folder.run(flags).exits(0).prints("Replaced 1 client program that hung");
+    let claim = "claim = [{ faults = ['kill'], promise = 'ends-within 1s' }]";
+    folder.tribunal.file("mine/system.toml", &(claim.to_owned() + &PAIR.replace("FILES", "copy")));
+    folder
+        .run(&format!("{flags} --concurrency 1"))
+        .exits(2)
+        .prints("may explain the missed deadline");
 }
 
 /// Checks a history in which process 0 performs these operations, given as `f value [more keys]`.

@@ -42,6 +42,9 @@ pub struct Disturbances {
     /// Wipes that a node has overcome, each with the time at which the node served again.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) served_again: Vec<(FaultId, NodeId, Nanos)>,
+    /// Beginning of the first operation in which the program of a client hung.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) hung_client: Option<Nanos>,
     /// Times of the fatal lines, by file and number. They come from the logs.
     #[serde(skip)]
     pub(crate) line_times: BTreeMap<(String, u64), Nanos>,
@@ -88,13 +91,14 @@ impl Disturbances {
 
     /// The disturbances as excuses.
     pub(super) fn excuses(&self) -> Vec<Excuse> {
-        use ExcuseCause::{Gap, Hold};
+        use ExcuseCause::{Gap, Hold, HungClient};
         use ViolationClass::{Crash, Invention, MissedDeadline, NoProgress};
         let mut all = self.inexact_calls.clone();
         if self.has_inexact_calls {
             all.push(Excuse::lasting(Gap, Nanos::ZERO, &[Crash, NoProgress, MissedDeadline]));
         }
         all.extend(self.data_gap.map(|from| Excuse::lasting(Gap, from, ViolationClass::ALL)));
+        all.extend(self.hung_client.map(|it| Excuse::lasting(HungClient, it, &[MissedDeadline])));
         // A wrong clock changes when things happen. It creates no data.
         let mut of_clocks = ViolationClass::ALL.to_vec();
         of_clocks.retain(|class| *class != Invention);
@@ -117,7 +121,9 @@ impl Disturbances {
     pub(super) fn beginnings(&self) -> impl Iterator<Item = Nanos> {
         let first_stall = self.stalls.first().map(|it| it.began);
         let first_call = self.inexact_calls.iter().map(|it| it.from).min();
-        [first_stall, first_call, self.clock_gap, self.data_gap].into_iter().flatten()
+        [first_stall, first_call, self.clock_gap, self.data_gap, self.hung_client]
+            .into_iter()
+            .flatten()
     }
 
     /// Excuses that these faults give a node for stopping.

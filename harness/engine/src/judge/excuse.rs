@@ -39,6 +39,8 @@ pub enum ExcuseCause {
     Fault,
     /// The machine of a node was lost.
     Loss,
+    /// The program of a client ignored its time limit, so it may not have asked the system at all.
+    HungClient,
 }
 
 /// Violations that the same things can cause.

@@ -55,7 +55,9 @@ pub(super) enum Doubt {
     UncoveredFault,
     /// A call that clocks, disks or a virtual world could not follow.
     Gap,
-    /// A stall of the machine, and neither of the others.
+    /// A program of a client that ignored its time limit.
+    HungClient,
+    /// A stall of the machine, and none of the others.
     Stall,
 }
 
@@ -64,6 +66,7 @@ impl Doubt {
         match self {
             Doubt::UncoveredFault => "a fault outside the claim",
             Doubt::Gap => "a call that was not followed",
+            Doubt::HungClient => "a client program that hung",
             Doubt::Stall => "a stall of this machine",
         }
     }
@@ -123,6 +126,9 @@ impl Excuses<'_> {
         }
         if follows(ExcuseCause::Hold) {
             return Standing::Doubted(Doubt::Stall);
+        }
+        if follows(ExcuseCause::HungClient) {
+            return Standing::Doubted(Doubt::HungClient);
         }
         faults.hits_leader |= disturbances.has_holds;
         // Nobody knows whether the nodes stalled too, so what a pause allows is not expected.

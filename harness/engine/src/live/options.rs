@@ -53,10 +53,17 @@ pub enum Access {
 }
 
 impl Access {
+    /// As [`Callers::replaced`].
+    pub(super) fn replaced(&self) -> Vec<tokio::time::Instant> {
+        match self {
+            Access::Callers(callers) => callers.replaced(),
+            _ => Vec::new(),
+        }
+    }
+
     /// Remark on the programs that hung.
     pub(super) fn row_of_replaced(&self) -> Option<tribunal_history::Check> {
-        let Access::Callers(callers) = self else { return None };
-        let count = Some(callers.replaced()).filter(|count| *count > 0)?;
+        let count = Some(self.replaced().len() as u64).filter(|count| *count > 0)?;
         Some(tribunal_history::GateKind::Remark.row(format!(
             "replaced {} that hung, whose operations count as info; let the client obey `timeout_ms`",
             tribunal_cluster::quantity(count, "client program")

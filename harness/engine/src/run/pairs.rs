@@ -11,12 +11,15 @@ const STANDBY_WORDS: [&str; 6] = ["replica", "replicas", "slave", "standby", "se
 
 impl Run {
     /// Pairs of which one node may take over from the other, whatever the system says about votes.
-    /// Two voters without any other node have nobody to decide for them. A larger group behind
-    /// others counts too if it needs no majority, because it may have several replicas.
+    /// Two voters of a system that can have more nodes are no pair. A larger group behind others
+    /// counts too if it needs no majority, because it may have several replicas.
     pub(super) fn pairs(&self, live: &Live) -> Vec<&Group> {
         let groups = self.topology().groups();
         let is_pair = |group: &&Group| {
-            let may_fail_over = if groups.len() == 1 { !group.votes } else { group.holds_state() };
+            let may_fail_over = match groups.len() {
+                1 => !group.votes || live.fitting.has_at_most_two_nodes,
+                _ => group.holds_state(),
+            };
             let mut faults = 0..live.fitting.nemeses.len();
             let is_larger = group.nodes.len() > 2 && !group.votes && !group.serves;
             (group.nodes.len() == 2 && may_fail_over || is_larger)

@@ -45,7 +45,7 @@ impl Callers for NewKeys {
         Box::new(NewKeysCaller { inner, offset: self.offset })
     }
 
-    fn replaced(&self) -> u64 {
+    fn replaced(&self) -> Vec<tokio::time::Instant> {
         self.inner.replaced()
     }
 

@@ -64,8 +64,8 @@ struct State {
     is_closed: bool,
     /// Number of children whose answers are late.
     late: usize,
-    /// Number of those that were killed.
-    replaced: u64,
+    /// For each of those that were killed, the time from which it was late.
+    replaced: Vec<Instant>,
 }
 
 impl fmt::Debug for JsonCallers {
@@ -140,6 +140,7 @@ impl Shared {
         }
         let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
         self.state().late += 1;
+        let late_since = Instant::now();
         let shared = Arc::clone(self);
         runtime.spawn(async move {
             let is_started = child.has_answered();
@@ -149,7 +150,7 @@ impl Shared {
                 Ok(Err(error)) => shared.report(&error),
                 // It may wait on a connection that a fault has left silent. Its operation has
                 // ended as `info`, and the next client starts another child.
-                Err(_) if is_started => shared.state().replaced += 1,
+                Err(_) if is_started => shared.state().replaced.push(late_since),
                 Err(_) => shared.report(&std::io::Error::other(no_first_answer())),
             }
             shared.state().late -= 1;
@@ -271,8 +272,8 @@ impl Callers for JsonCallers {
         })
     }
 
-    fn replaced(&self) -> u64 {
-        self.0.state().replaced
+    fn replaced(&self) -> Vec<Instant> {
+        self.0.state().replaced.clone()
     }
 
     fn close(&self) -> BoxFuture<'_, Vec<String>> {

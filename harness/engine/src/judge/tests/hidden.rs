@@ -173,6 +173,7 @@ fn is_proven(doubt: Doubt, allows: &[&str], calls: &str) -> bool {
     let disturbances = &mut circumstances.disturbances;
     match doubt {
         Doubt::UncoveredFault => {}
+        Doubt::HungClient => disturbances.hung_client = record.faults.remove(0).begun,
         Doubt::Gap => disturbances.clock_gap = record.faults.remove(0).begun,
         Doubt::Stall => {
             disturbances.note_delay(record.faults.remove(0).begun.unwrap(), Nanos::from_secs(1))
@@ -204,6 +205,7 @@ fn stalls_and_wrong_clocks_excuse_no_invented_value() {
     let calls = format!("write 1 5 | {STALE}; read 1 77");
     assert!(is_proven(Doubt::Stall, &[], &calls) && is_proven(Doubt::Gap, &[], &calls));
     assert!(!is_proven(Doubt::UncoveredFault, &[], &calls));
+    assert!(is_proven(Doubt::HungClient, &[], &format!("write 1 5 | {STALE}")));
 }
 
 #[test]

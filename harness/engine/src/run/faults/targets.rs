@@ -41,7 +41,13 @@ impl FaultEntry {
             PlannedKind::Disk(DiskFault::Wipe) => fault.nodes.clone(),
             PlannedKind::Partition {
                 shape: PartitionShape::One | PartitionShape::Halves, ..
-            } => NodeId::all(nodes).filter(is_cut_off).collect::<Vec<_>>(),
+            } => match &self.record.planned.targets {
+                // Either side of a pair is enough, so the cut takes away the node that it names.
+                Targets::Nodes(named) if nodes == 2 && !named.iter().any(is_cut_off) => {
+                    named.clone()
+                }
+                _ => NodeId::all(nodes).filter(is_cut_off).collect::<Vec<_>>(),
+            },
             // The node may go on, so nobody need take over.
             PlannedKind::Disk(_) => Vec::new(),
             _ if self.aim.process.is_some() => Vec::new(),

@@ -3,7 +3,7 @@
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use libc::{AT_FDCWD, O_CREAT, O_TRUNC};
 use nix::sys::stat::stat;
@@ -61,6 +61,9 @@ impl World {
         if effects & (O_CREAT | O_TRUNC) != 0
             && let Ok(path) = path_at(call.thread, folder, name)
         {
+            if let Some(handled) = self.keep_assertions(call, &path) {
+                return handled;
+            }
             self.file_status.touch = Some(Touch { host: call.host, path, effects });
         }
         match call.number {
@@ -76,6 +79,26 @@ impl World {
             libc::SYS_fallocate => self.allocate(call),
             _ => Ok(Outcome::Pass),
         }
+    }
+
+    /// Lets a program append to a file of assertions that it would empty, as some SDKs do at their
+    /// start. No virtual time need pass before that, in which the controller could read the file.
+    fn keep_assertions(&mut self, call: &Call, path: &Path) -> Option<Handled> {
+        if call.process == self.first {
+            return None;
+        }
+        let flags_at = match call.number {
+            libc::SYS_open => 1,
+            libc::SYS_openat => 2,
+            libc::SYS_ftruncate => {
+                let file = std::fs::read_link(path).ok()?;
+                return is_assertion_file(&file).then_some(Ok(Outcome::Return(0)));
+            }
+            _ => return None,
+        };
+        let flags = call.int(flags_at) & !O_TRUNC | libc::O_APPEND;
+        let args = call.args_with(flags_at, flags as u64);
+        is_assertion_file(path).then(|| self.execute(call, call.number, &args).map(Outcome::Return))
     }
 
     /// Allocates only the last byte of a large range in a file system in memory. Servers reserve
