@@ -265,7 +265,7 @@ impl<'a> Lifetimes<'a> {
         } else if let Some(number) = first(&Element::is_duplicated) {
             KeyResult::invalid(self.duplicated_violation(number), figures)
         } else if let Some(number) =
-            first(&|element| self.is_stale(element)).filter(|_| linearizable)
+            first(&|element| self.is_stale(element)).or(lost).filter(|_| linearizable)
         {
             KeyResult::invalid(self.stale_violation(number), figures)
         } else if lost.is_some() {
@@ -492,7 +492,7 @@ impl Lifetimes<'_> {
             format!("{a} had ended before {z} began, and from then on {name} was there"),
             format!("{z} lacks {name}, nothing is ever removed"),
         ];
-        let count = plural(self.count(|one| self.is_stale(one)), "element");
+        let count = plural(self.count(|one| self.missed(one).is_some()), "element");
         let headline = format!("hid {count}: {name} was known, and a later read lacks it");
         let proof = (proof, format!("it lacks {name}"), argument);
         self.violation((number, absent), STALE_READ, headline, proof)

@@ -26,7 +26,7 @@ const OTHER_WORDS: &str = "file path dir method mode type plugin converter enabl
 const SWITCHES: &str = "yes no true false on off 0 1 none";
 
 /// Characters after which a word begins.
-const BEFORE_WORD: [char; 6] = [' ', '\n', '=', '"', '\'', WORD_END];
+const BEFORE_WORD: [char; 7] = [' ', '\n', ',', '=', '"', '\'', WORD_END];
 
 /// Programs, each with its short flag for a password.
 const SHORT_FLAGS: [(&str, &str); 7] = [
@@ -114,7 +114,7 @@ fn in_address(text: &str, start: usize) -> Option<Range<usize>> {
 /// Token of `https://TOKEN@HOST`. Under other schemes, that is the name of a user.
 fn token_in_address(text: &str, scheme: &str, start: usize) -> Option<Range<usize>> {
     let address = text[start..].split(['/', ' ', '\n', ',', '"', WORD_END]).next()?;
-    let end = address.rfind('@').filter(|_| is_listed("http https", scheme))?;
+    let end = address.rfind('@').filter(|_| is_listed("http https nats", scheme))?;
     Some(start..start + end)
 }
 
@@ -173,6 +173,7 @@ mod tests {
             "redis-cli -a 's3@é' ping",
             r#"{"apiKey":"s3@é"}"#,
             "https://s3@é@git/shop",
+            "--to db:1,me:s3@é@db:2",
             "tool --creds=s3@é",
             "redis-server --requirepass\u{a0}s3@é",
         ] {

@@ -101,7 +101,7 @@ impl Received {
     }
 
     /// Gives the stated command to a shell.
-    fn repeat(&self) -> Ended {
+    fn give_command(&self) -> Ended {
         let stated = self.result["command"].as_str().unwrap();
         self.says(stated);
         self.reader.file("tribunal.toml", "this file must not be read");
@@ -111,7 +111,11 @@ impl Received {
         shell.envs(usual.get_envs().filter_map(|(name, value)| Some((name, value?))));
         let ended = Ended::of(shell.current_dir(self.path("")).env("LOGIN", "of-the-reader"));
         assert!(!ended.stderr.contains("has changed"), "{}", ended.stderr);
-        ended.exits(1).prints("the regression test failed in run")
+        ended
+    }
+
+    fn repeat(&self) -> Ended {
+        self.give_command().exits(1).prints("the regression test failed in run")
     }
 }
 
@@ -352,6 +356,8 @@ fn slow_test_a_folder_repeats_without_its_secrets() {
     // The page has compressed parts. It holds no secret if the masked files alone give it.
     assert!(text(&received.path("../again.html")) == text(&received.path("report.html")));
     assert!(!received.path("system/kv/.started").exists());
+    received.give_command().exits(64).prints("a.go:1: the archive has left out a value");
+    std::fs::write(received.path("masked.json"), "{}").unwrap();
     received.repeat().prints("987654");
     assert!(received.path("system/kv/.started").exists());
 }

@@ -202,7 +202,8 @@ fn slow_test_a_pair_without_other_nodes_needs_a_failover_too() {
     let is_of_group = |line: &&str| line.starts_with("nodes") || line.starts_with("ports");
     let (of_group, others): (Vec<_>, Vec<_>) = keys.lines().partition(is_of_group);
     let group = format!("[[group]]\nname = 'pair'\nvotes = false\n{}", of_group.join("\n"));
-    let system = format!("{}\n{group}\n[[group.process]]{process}", others.join("\n"));
+    let system =
+        format!("{}\nclient.port = 'chat'\n{group}\n[[group.process]]{process}", others.join("\n"));
     folder.tribunal.file("mine/system.toml", &system);
     folder.run(flags).exits(0);
 }
@@ -295,6 +296,18 @@ fn a_regression_test_passes_only_if_its_command_runs() {
 }
 
 #[test]
+fn a_regression_test_of_a_failover_needs_one() {
+    let Some(folder) = Folder::of_script(&report("sorted", "false"), IDLE) else { return };
+    folder.run_calmly().exits(1);
+    folder.unpack();
+    let path = folder.here.join("bug/regression.json");
+    let file = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(path, file.replacen('{', r#"{"failover": true,"#, 1)).unwrap();
+    let fixed = script_system(&report("sorted", "true"), IDLE);
+    folder.retest(&fixed).exits(2).prints("no run had a failover");
+}
+
+#[test]
 fn an_archive_asks_for_the_values_that_it_has_masked() {
     let more = format!("options = {{ api-token = 'Tulip7Harbour' }}\n{IDLE}");
     let Some(folder) = Folder::of_script(&report("sorted", "false"), &more) else { return };
@@ -357,6 +370,22 @@ fn a_command_that_always_hangs_on_one_node_is_no_pass() {
 }
 
 #[test]
+fn commands_need_no_answer_of_a_follower_that_always_refuses() {
+    let keys = r#"
+        workloads = ['register']
+        client = { port = 'it', program = 'python3', args = ['-S', '{here}/roles.py'], roles = true }
+        command = [
+            { name = 'a', run = ['test', '{node}', '=', 'n2'], unavailable = [1] },
+            { name = 'z', run = ['test', '{node}', '=', 'n2'], unavailable = [1], violation = [3], when = 'after' },
+        ]"#;
+    let system = script_system("", keys).replace("max = 1, default = 1", "max = 3, default = 2");
+    let Some(folder) = Folder::of(&system) else { return };
+    folder.tribunal.file("mine/roles.py", include_str!("evidence/roles.py"));
+    let flags = "--cluster virtual --seed 1 --nemesis none --time-limit 1s --workload commands";
+    folder.run(flags).exits(0);
+}
+
+#[test]
 fn a_check_that_has_no_node_is_named() {
     let step = "step = [{ name = 'agree', when = 'check', on = 'others', run = ['false'], violation = 3 }]";
     let Some(folder) = Folder::of_script("", &format!("{IDLE}\n{step}")) else { return };
@@ -391,13 +420,15 @@ fn a_second_sdk_in_a_world_erases_no_assertion_of_the_first() {
 
 #[test]
 fn an_sdk_that_has_opened_its_file_in_vain_is_named() {
-    for (script, exit, words) in [
-        ("chmod 644 $ANTITHESIS_SDK_LOCAL_OUTPUT", 2, "in a buffer"),
-        (": >$ANTITHESIS_SDK_LOCAL_OUTPUT", 2, "opened and closed without a line"),
-        ("exec 3>>$ANTITHESIS_SDK_LOCAL_OUTPUT", 0, "no line has arrived"),
+    for (cluster, start, exit, words) in [
+        ("virtual", "chmod 644 ", 2, "in a buffer"),
+        ("process", ": >", 2, "emptied and closed without a line"),
+        ("virtual", ": >>", 0, "no line has arrived"),
     ] {
-        let Some(folder) = Folder::of_script(script, IDLE) else { return };
-        folder.run_calmly().exits(exit).prints(words);
+        let script = format!("{start}$ANTITHESIS_SDK_LOCAL_OUTPUT");
+        let Some(folder) = Folder::of_script(&script, IDLE) else { return };
+        let flags = format!("--cluster {cluster} --nemesis none --time-limit 1s");
+        folder.run(&flags).exits(exit).prints(words);
     }
 }
 
@@ -442,6 +473,7 @@ fn a_history_whose_final_reads_all_failed_is_unknown() {
         check(&["add 1", "read [1]", "add 2", failed], &["--model", model]).exits(2);
         check(&with_loss, &["--model", model]).exits(2);
     }
+    check(&with_loss, &["--model", "set-full-linearizable"]).exits(1);
     check(&with_loss[..4], &["--model", "set-full"]).exits(1);
     check(&["write 1", "read 1", failed], &["--model", "register"]).exits(2);
     check(&["write 1", "read 7", failed], &["--model", "register"]).exits(1);
@@ -459,8 +491,13 @@ fn failed_final_reads_count_for_their_key_and_hide_no_invention() {
 }
 
 #[test]
-fn an_error_of_a_history_names_a_no_break_space() {
+fn a_no_break_space_in_a_history_is_named_or_accepted() {
     check(&["write 1 :time\u{a0}1"], &[]).exits(65).prints("has a no-break space");
+    check(&["add 2", "read [1,\u{a0}2]"], &[]).exits(65).prints("has a no-break space");
+    let tribunal = Tribunal::new();
+    let log = "0 :invoke :write 1\n0 :ok :write 1\n1\u{a0}:invoke :read nil\n1\u{a0}:ok :read 7\n";
+    let log = tribunal.file("pasted.log", log);
+    tribunal.call(&["check", log.to_str().unwrap()]).exits(1);
 }
 
 #[test]
@@ -477,4 +514,6 @@ fn an_allowed_anomaly_of_a_file_hides_no_other() {
 fn an_error_of_a_file_names_a_no_break_space() {
     let Some(folder) = Folder::of("name =\u{a0}'pasted'") else { return };
     folder.run("--dry-run").exits(64).prints("column 7 has a no-break space (U+00A0)");
+    folder.tribunal.file("schedule", "{\u{a0}}");
+    folder.call("run --dry-run --schedule HERE/schedule").exits(64).prints("no-break space");
 }

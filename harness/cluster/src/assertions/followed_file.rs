@@ -40,6 +40,8 @@ pub(super) struct FollowedFile {
     pub(super) was_opened: bool,
     /// Whether a program has opened it for writing, and closed it again.
     pub(super) was_closed: bool,
+    /// Whether a program has written or emptied it.
+    pub(super) was_changed: bool,
     /// Whether its program is that of a node, and has not ended.
     pub(super) is_of_running_node: bool,
 }
@@ -64,6 +66,7 @@ impl FollowedFile {
             is_killed: false,
             was_opened: false,
             was_closed: false,
+            was_changed: false,
             is_of_running_node: false,
         })
     }
@@ -96,8 +99,8 @@ impl FollowedFile {
             let what = "was opened by an SDK that keeps its lines in a buffer; use the SDK for C++ \
                         0.5.1 or newer";
             tally.doubt(&self.writer, what);
-        } else if is_empty && self.was_closed && self.is_of_running_node {
-            let what = "was opened and closed without a line, as by the SDK for C++ if its user does \
+        } else if is_empty && self.was_changed && self.was_closed && self.is_of_running_node {
+            let what = "was emptied and closed without a line, as by the SDK for C++ if its user does \
                         not own the file; run Tribunal as that user, or in a container start the \
                         node as its `user` and Tribunal as root";
             tally.doubt(&self.writer, what);

@@ -93,6 +93,7 @@ impl Reader {
             let has =
                 |kind| events.iter().any(|it| Some(it.wd) == *watch && it.mask.contains(kind));
             file.was_opened |= has(AddWatchFlags::IN_OPEN);
+            file.was_changed |= has(AddWatchFlags::IN_MODIFY);
             file.was_closed |= has(AddWatchFlags::IN_CLOSE_WRITE);
             *has_more = (*has_more || has_changed || are_lost) && file.read_part(&mut self.tally);
         }

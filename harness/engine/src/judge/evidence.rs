@@ -120,9 +120,12 @@ fn amend_gates(
         trial.gates.push(stall_gate(disturbances));
     }
     if sorted.has_doubt(Doubt::HungClient) {
-        let gate = GateKind::Other("clients keep their time limits".into());
         let figure = "a client program hung, which may explain the missed deadline";
-        trial.gates.push(gate.check(false, figure, "let the client obey `timeout_ms`"));
+        trial.gates.push(GateKind::ClientsInTime.check(
+            false,
+            figure,
+            "let the client obey `timeout_ms`",
+        ));
     }
     if sorted.has_doubt(Doubt::Gap) {
         trial

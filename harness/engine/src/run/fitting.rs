@@ -59,7 +59,7 @@ pub struct Fitting {
     #[doc(hidden)]
     #[serde(default)]
     pub has_unwatched_files: bool,
-    /// Whether the system is a folder that allows no third node, so that it hardly needs a majority.
+    /// Whether the system is a folder that allows no third node, and so hardly needs a majority.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_at_most_two_nodes: bool,

@@ -31,6 +31,8 @@ const WAIT_MIN: Nanos = Nanos::from_secs(10);
 const CHANGES_WAIT: Nanos = Nanos::from_secs(3);
 /// Shortest gap in service that counts as a failover if no roles show one.
 const GAP_MIN: Nanos = Nanos::from_secs(1);
+/// Longest wait of the first fault for a change. A failover of an empty system can lose nothing.
+const FIRST_CHANGE_WAIT: Nanos = Nanos::from_secs(2);
 /// Longest time of ordinary service that a run waits for after a fault.
 const REST_MAX: Nanos = Nanos::from_secs(5);
 
@@ -51,6 +53,8 @@ pub(super) struct Pacer {
     retries_failover: bool,
     /// Families and own faults that have had a fault with a fitted length.
     begun: Vec<String>,
+    /// Whether the system has acknowledged a change.
+    has_changed: bool,
     has_aimed_at_leader: bool,
     /// Whether such a fault was a partition. A system may notice a kill at once, and a cut never.
     has_aimed_cut: bool,
@@ -121,11 +125,15 @@ impl Run {
         let Some(live) = &mut self.live else { return };
         let is_read = done.operation.function == self.probe.function;
         let may_change = !is_read || self.gates.has_one_function() || self.faults.has_test_commands;
-        if is_read && live.roles.is_sampling() && has_role(self.roles.roles(), node, Role::Follower)
+        let may_read = is_read || self.faults.has_test_commands;
+        if may_read
+            && live.roles.is_sampling()
+            && has_role(self.roles.roles(), node, Role::Follower)
         {
             let after_heal = self.phases.healed_at.is_some_and(|healed| done.invoked >= healed);
             live.roles.read(node, (done.invoked, now), outcome, after_heal);
         }
+        live.pacer.has_changed |= may_change && matches!(outcome, Outcome::Ok(_));
         let (Some(outage), Outcome::Ok(_)) = (&mut live.pacer.outage, outcome) else { return };
         let fault = &self.faults.entries[outage.index];
         outage.has_answered |= fault.record.healed.is_some_and(|healed| done.invoked >= healed);
@@ -245,7 +253,12 @@ impl Run {
         // The faults of a sequence keep their times.
         due.retain(|index| self.faults.entries[*index].aim.place.is_none());
         let is_recovering = live.pacer.outage.is_some() && !live.fitting.overlap;
-        let must_wait = !due.is_empty() && (is_recovering || self.awaits_first_command());
+        let is_empty = !live.pacer.has_changed
+            && !live.fitting.is_own_system
+            && live.roles.is_sampling()
+            && now < load + FIRST_CHANGE_WAIT;
+        let must_wait =
+            !due.is_empty() && (is_recovering || is_empty || self.awaits_first_command());
         if must_wait && now < self.latest_wait(live, load) {
             return self.faults.put_off(now + STEP, load);
         }

@@ -1,7 +1,9 @@
 //! Roles during a live run: samples, changes of leader, and followers that refuse.
 
 use tribunal_cluster::Command;
-use tribunal_history::{Nanos, NodeEvent, NodeId, NodeState, Note, Outcome, Role, Roles, Topology};
+use tribunal_history::{
+    ErrorClass, Nanos, NodeEvent, NodeId, NodeState, Note, Outcome, Role, Roles, Topology,
+};
 use tribunal_systems::Failover;
 
 use super::Run;
@@ -153,7 +155,10 @@ impl RoleWatch {
         match outcome {
             _ if invoked < self.changed => {}
             Outcome::Ok(_) => watched.answered = watched.answered.or(Some(now)),
-            Outcome::Fail(_) => watched.has_refused |= after_heal,
+            // A test command that finds its node unavailable may have had an effect.
+            Outcome::Fail(_) | Outcome::Info(ErrorClass::Rejected) => {
+                watched.has_refused |= after_heal;
+            }
             Outcome::Info(_) => {}
         }
     }

@@ -52,6 +52,9 @@ fn skip_blanks(source: &mut Source<'_>) -> Result<(), ReadFailure> {
     }
 }
 
+/// Space of texts that were pasted from a page. It looks like the end of a word, but is none.
+pub(super) const NO_BREAK_SPACE: char = '\u{a0}';
+
 const fn is_space(byte: u8) -> bool {
     matches!(byte, b' ' | b',' | b'\t' | b'\n' | b'\r' | 0x0b | 0x0c)
 }
@@ -67,7 +70,11 @@ fn word(source: &mut Source<'_>, text: &mut String) -> Result<TextKind, ReadFail
     let mut bytes = std::mem::take(text).into_bytes();
     bytes.clear();
     source.take_while(Some(&mut bytes), |byte| !ends_word(byte))?;
-    Ok(text::utf8(bytes, text, TextKind::Other))
+    let kind = text::utf8(bytes, text, TextKind::Other);
+    Ok(match kind != TextKind::Invalid && text.contains(NO_BREAK_SPACE) {
+        true => text::invalid(text, "a word has a no-break space; replace it by a space"),
+        false => kind,
+    })
 }
 
 /// Removes the colons of a keyword.

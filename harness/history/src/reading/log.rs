@@ -46,7 +46,8 @@ impl LineReader for Log {
     const LAYOUT: Layout = Layout::Log;
 
     fn read(&mut self, line: &[u8], number: u64, to: &mut Assembler) -> Result<(), ReadError> {
-        let Some(found) = find_operation(line) else {
+        let mended = with_plain_spaces(line);
+        let Some(found) = find_operation(mended.as_deref().unwrap_or(line)) else {
             to.notes.other_lines += 1;
             return Ok(());
         };
@@ -75,6 +76,9 @@ pub(super) fn parse_block(Block { bytes, length, entries }: &mut Block) {
     for line in bytes[..*length].split_inclusive(|byte| *byte == b'\n') {
         let length = extent.length + line.len() as u32;
         extent = Extent { length, lines: extent.lines + 1, line_began: length };
+        if with_plain_spaces(line).is_some() {
+            return;
+        }
         let Some(found) = line.strip_suffix(b"\n").and_then(find_operation) else { continue };
         // Ids order the members of sets and maps, and those of a block are not final.
         if found.rest.contains(&b'{') && !is_keyword(found.process) {
@@ -87,6 +91,14 @@ pub(super) fn parse_block(Block { bytes, length, entries }: &mut Block) {
             _ => return,
         }
     }
+}
+
+/// The line with spaces for the no-break spaces before its first string; `None` if it has none.
+fn with_plain_spaces(line: &[u8]) -> Option<Vec<u8>> {
+    let text = str::from_utf8(line).ok().filter(|it| !it.is_ascii())?;
+    let (words, rest) = text.split_at(text.find('"').unwrap_or(text.len()));
+    let mended = words.replace(super::edn::NO_BREAK_SPACE, " ");
+    (mended != words).then(|| (mended + rest).into_bytes())
 }
 
 /// Parts of a log line that contains an operation.

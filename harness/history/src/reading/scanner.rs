@@ -252,7 +252,8 @@ impl<'b, const JSON: bool> Scanner<'b, JSON> {
         })?;
         let taken = &rest[..length];
         self.at += length;
-        (seen & NOT_ASCII == 0 || str::from_utf8(taken).is_ok()).then_some(taken)
+        let fits = |text: &str| class == ENDS_PLAIN_STRING || !text.contains(edn::NO_BREAK_SPACE);
+        (seen & NOT_ASCII == 0 || str::from_utf8(taken).is_ok_and(fits)).then_some(taken)
     }
 
     /// Reads a keyword after its only colon.

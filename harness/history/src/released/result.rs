@@ -19,7 +19,7 @@ const WORDS_MAX: usize = 200;
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 26] = [
+    const FIXED: [GateKind; 27] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -31,6 +31,7 @@ impl GateKind {
         GateKind::Claim,
         GateKind::NoStall,
         GateKind::CallsFollowed,
+        GateKind::ClientsInTime,
         GateKind::TrafficCarried,
         GateKind::SendersKnown,
         GateKind::Conclusive,
@@ -80,6 +81,7 @@ impl GateKind {
             GateKind::Claim => ["faults inside the claim", ""],
             GateKind::NoStall => ["no stall before the violation", ""],
             GateKind::CallsFollowed => [Check::CALLS_FOLLOWED, ""],
+            GateKind::ClientsInTime => ["clients keep their time limits", ""],
             GateKind::TrafficCarried => ["links carry the nodes' traffic", ""],
             GateKind::SendersKnown => ["senders of connections known", ""],
             GateKind::Conclusive => ["conclusive runs", ""],

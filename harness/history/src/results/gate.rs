@@ -33,6 +33,8 @@ pub enum GateKind {
     NoStall,
     /// Clocks and disks followed all calls of the nodes.
     CallsFollowed,
+    /// No program of a client has hung before a missed deadline.
+    ClientsInTime,
     /// The links of the cluster carried all traffic of the nodes.
     TrafficCarried,
     /// The cluster could tell which node opened each connection.
@@ -101,8 +103,8 @@ impl GateKind {
 
     /// Whether the gate fails only if every violation may have another cause than the system.
     pub const fn doubts_violations(&self) -> bool {
-        use GateKind::{CallsFollowed, Claim, NoStall, Repeated};
-        matches!(self, Claim | NoStall | Repeated | CallsFollowed)
+        use GateKind::{CallsFollowed, Claim, ClientsInTime, NoStall, Repeated};
+        matches!(self, Claim | NoStall | Repeated | CallsFollowed | ClientsInTime)
     }
 
     /// Whether the system must pass the gate within the recovery limit.

@@ -34,6 +34,9 @@ use runs::{Repetitions, Runs};
 
 const STUCK: &str = "has no result: in a run the system did not recover, or did not answer the \
                      final reads, which may hide the failure";
+/// Evidence that a test lacks if only its failing run had a failover.
+const NO_FAILOVER: &str = "no run had a failover, unlike the one that failed; lengthen the faults \
+                           in the file, or remove its key `failover` if the fix prevents it";
 
 /// Result of a regression test.
 #[non_exhaustive]
@@ -204,10 +207,14 @@ fn search(
     let left = needed.saturating_sub(earlier.passed).max(1);
     let (faults, is_scripted) = (head.effective_faults, prepared.plan.script.is_some());
     let policy = |runs| Policy::Regression { runs, faults, is_scripted };
+    let lack = |runs: &Runs, count| {
+        let lacks_failover = head.failover && !runs.had_failover;
+        runs.lack(policy(count)).or_else(|| lacks_failover.then(|| NO_FAILOVER.to_owned()))
+    };
     let missing = |runs: &Runs| {
         let allowed = (2 * needed).saturating_sub(runs.made.wrapping_sub(earlier.made));
         let wanted = left.saturating_sub(runs.evidence.conclusive()).max(1);
-        runs.lack(policy(left)).map_or(0, |_| wanted.min(allowed))
+        lack(runs, left).map_or(0, |_| wanted.min(allowed))
     };
     let mut repetitions = Repetitions {
         runs: &mut runs,
@@ -219,7 +226,7 @@ fn search(
     };
     drive(pool, &mut repetitions, Order::AsEnded, counter).result?;
     let made = runs.made;
-    let (status, mut sentence) = match (&runs.failed, runs.lack(policy(left))) {
+    let (status, mut sentence) = match (&runs.failed, lack(&runs, left)) {
         (Some((run, line)), _) => {
             let (status, sentence) = early_end(line, &format!("run {made}"));
             (status, sentence + &own_failure::remark_on_other(head, run))
@@ -251,7 +258,7 @@ fn search(
     let run = failed.as_ref().map(|(run, _)| &run.trial.run_id);
     let document = json!({ "asked": asked, "made": made, "run": run, "sentence": sentence, "exit": status.code() });
     // Passes count for later hunts only if the failure had its conditions.
-    let passed = if runs.lack(policy(1)).is_none() { runs.evidence.conclusive() } else { 0 };
+    let passed = if lack(&runs, 1).is_none() { runs.evidence.conclusive() } else { 0 };
     let passed = if is_stuck { 0 } else { earlier.passed.saturating_add(passed) };
     let streak = Streak { made, passed, needed };
     let has_other_failure =

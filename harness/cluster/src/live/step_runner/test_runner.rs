@@ -114,16 +114,23 @@ impl SteppedCluster {
         (test.statuses.result_of(&end), end)
     }
 
-    /// Runs a command again while it finds the system unavailable. No attempt begins after the
-    /// command's time limit.
-    async fn run_patiently(&self, test: &TestCommand, node: NodeId) -> (TestResult, CommandEnd) {
+    /// Runs a command again while it finds the system unavailable. The running nodes take turns,
+    /// because only the leader may serve. No attempt begins after the command's time limit. Also
+    /// returns the node of the last attempt.
+    async fn run_patiently(
+        &self,
+        test: &TestCommand,
+        mut node: NodeId,
+    ) -> (NodeId, TestResult, CommandEnd) {
         let by = Instant::now() + self.time_limit_of(test);
         let seed = test.seed.random().below(TestCommand::SEEDS);
         loop {
-            let ended = self.run_test(test, node, seed).await;
-            if ended.0 != TestResult::Unavailable || Instant::now() + RETRY_DELAY >= by {
-                return ended;
+            let (result, end) = self.run_test(test, node, seed).await;
+            if result != TestResult::Unavailable || Instant::now() + RETRY_DELAY >= by {
+                return (node, result, end);
             }
+            let running = test.serving.iter().copied().filter(|it| self.is_running(*it));
+            node = running.min_by_key(|other| (*other <= node, *other)).unwrap_or(node);
             sleep(RETRY_DELAY).await;
         }
     }
@@ -131,8 +138,7 @@ impl SteppedCluster {
     /// Runs the commands before the load, and makes the data that they created durable.
     pub(super) async fn run_tests_before(&self) -> Result<(), DriverEvent> {
         for test in self.tests_in(TestPhase::Before) {
-            let node = test.serving[0];
-            let (_, end) = self.run_patiently(test, node).await;
+            let (node, _, end) = self.run_patiently(test, test.serving[0]).await;
             end.success().map_err(|text| failure(node, NodeState::Running, text))?;
             self.machines.iter().for_each(|machine| machine.tell(Order::SyncAll));
         }
@@ -150,12 +156,17 @@ impl SteppedCluster {
     async fn judge_after(&self, test: &TestCommand) -> StepResult {
         let up = test.serving.iter().copied().find(|node| self.is_running(*node));
         let node = up.unwrap_or(test.serving[0]);
-        let finding =
-            |verdict, result: &str| finding_of(("command", &test.name), node, verdict, result);
+        let name = ("command", &*test.name);
         if up.is_none() || test.home.is_some_and(|home| !self.is_running(home)) {
-            return Ok(finding(Verdict::Unknown, "did not run, because its node is down"));
+            return Ok(finding_of(
+                name,
+                node,
+                Verdict::Unknown,
+                "did not run, because its node is down",
+            ));
         }
-        let (result, end) = self.run_patiently(test, node).await;
+        let (node, result, end) = self.run_patiently(test, node).await;
+        let finding = |verdict, result: &str| finding_of(name, node, verdict, result);
         let status = end.code.unwrap_or_default();
         let found = match result {
             TestResult::Passed => return Ok(finding(Verdict::Valid, "passed")),

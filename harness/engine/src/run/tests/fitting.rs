@@ -267,6 +267,25 @@ fn a_fault_too_early_for_a_failover_is_tried_again() {
 }
 
 #[test]
+fn a_failover_after_a_kill_is_none_under_a_partition() {
+    let quick = Model { failover: Some(secs(1)), ..Model::default() };
+    for (seed, nemesis) in (0..4).zip(["partition,kill", "kill,partition"].iter().cycle()) {
+        assert_eq!(run(quick.clone(), drawn(nemesis, seed, None)).failed(), NONE);
+        let ended = run(Model { ignores_cuts: true, ..quick.clone() }, drawn(nemesis, seed, None));
+        assert!(ended.failovers > 0 && ended.failed().contains(&"leader replaced"), "{ended:#?}");
+    }
+}
+
+#[test]
+fn the_first_fault_waits_for_a_change() {
+    let start = Nanos::from_millis(1_500);
+    for seed in 0..10 {
+        let ended = run(Model { start, ..slow() }, drawn("kill", seed, Some(6)));
+        assert!(ended.faults[0].installed > Some(start), "{ended:#?}");
+    }
+}
+
+#[test]
 fn power_cuts_meet_every_group() {
     for seed in 0..4 {
         let (mut plan, mut fitting) = drawn("power", seed, None);

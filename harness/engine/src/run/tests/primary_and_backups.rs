@@ -13,6 +13,10 @@ pub(super) struct Model {
     pub(super) failover: Option<Nanos>,
     /// Whether no node takes over before the first heal.
     pub(super) misses_first_failover: bool,
+    /// Whether no node takes over from a leader that is only cut off.
+    pub(super) ignores_cuts: bool,
+    /// Time before which nobody is served.
+    pub(super) start: Nanos,
     /// Time after a heal in which nobody is served.
     pub(super) recovery: Nanos,
     pub(super) hides_roles: bool,
@@ -56,6 +60,7 @@ impl Model {
         let is_lost = self.lost_since(node).or(self.lost_since(self.leader())).is_some();
         let is_back = |healed| now >= healed + self.recovery && !self.stuck.contains(&node);
         (!is_lost || self.acknowledges_alone)
+            && now >= self.start
             && self.state.healed.is_none_or(is_back)
             && (!self.fails_under_faults || self.state.fault.is_none())
             && !(self.clients_follow_leader && self.has_cut_leader())
@@ -64,7 +69,8 @@ impl Model {
 
     pub(super) fn react(&mut self, now: Nanos, command: &Command) -> Option<(Nanos, DriverEvent)> {
         let elected = self.lost_since(self.leader()).zip(self.failover).map(|(at, time)| at + time);
-        let is_ready = !self.misses_first_failover || self.state.healed.is_some();
+        let is_ready = (!self.misses_first_failover || self.state.healed.is_some())
+            && !(self.ignores_cuts && self.has_cut_leader());
         self.state.term += u16::from(is_ready && elected.is_some_and(|at| at <= now));
         let event = match command {
             Command::Invoke { id, node, .. } => {

@@ -1,5 +1,6 @@
 //! Conditions without which the failure of a regression test cannot show.
 
+use tribunal_cluster::Secrets;
 use tribunal_history::anomalies::{FAILED_ASSERTION, FAILED_CHECK, FAILED_COMMAND, UNAVAILABLE};
 use tribunal_history::assertions::AssertionKind;
 use tribunal_history::{Argument, Effect, FaultRecord, Record, RunPlan, Verdict};
@@ -38,6 +39,9 @@ pub(super) fn unmet(head: &Head, run: &FinishedRun) -> Option<String> {
     // The failure itself may be a known finding.
     let has_failed = run.trial.violations().any(|it| it.checker == property);
     (!is_met && !has_failed).then(|| match (anomaly, head.assertion_kind) {
+        _ if property.contains(Secrets::MASK) => {
+            format!("the archive has masked a part of {property}; complete it in the test's file")
+        }
         (FAILED_ASSERTION, Some(_)) => {
             format!("no program evaluated {property}; check that the build reports assertions")
         }

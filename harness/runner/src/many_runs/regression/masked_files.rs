@@ -56,7 +56,8 @@ pub(super) fn require_values(plan: &Path, here: &Path) -> Result<(), Failure> {
         let masks = masks_in(&read_text(&path, FILE_BYTES_MAX).unwrap_or_default());
         if let Some((line, mask)) = masks.get(own_count) {
             let message = format!("the archive has left out a value here, and put {mask}");
-            let help = "write your own value in its place, or ask the sender for it";
+            let help = "write your own value in its place, or ask the sender for it; if the test \
+                        does not use the file, remove its name from masked.json";
             return Err(at_line(&path, *line, usage(message, help)));
         }
     }

@@ -37,6 +37,8 @@ pub(super) struct Runs {
     pub(super) stuck: Option<KeptRun>,
     /// The run that ended the test early.
     pub(super) failed: Option<KeptRun>,
+    /// Whether a run had a failover, if the test needs one.
+    pub(super) had_failover: bool,
 }
 
 /// Run that keeps its folder, with its line in the store's log.
@@ -106,6 +108,7 @@ impl Series for Repetitions<'_> {
                 _ => "no violation",
             };
             context.say(format!("[{number:>3}/{}]  {result}", self.runs.needed.max(number)));
+            self.runs.had_failover |= self.file.head.failover && done.has_failover();
             let unmet = conditions::unmet(&self.file.head, &done);
             self.runs.add((self.file, self.prepared), &done.trial, &done.record, unmet);
         }

@@ -102,6 +102,7 @@ pub(super) fn write_around(
             let mut all = run.assertions().into_iter();
             Some(all.find(|it| it.checker() == failure.finding.checker)?.kind)
         }),
+        failover: run.has_failover(),
         options_to_give,
     };
     let text = match WorldFile::of_run(context, &trial.run_id) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_history::{Finding, History, ValueId};
 
-/// What a history lacks at its end. The operations without a key count as one key.
+/// Keys that a history lacks at its end. The operations without a key count as one key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct UnreadKeys {
     /// Number of the final reads of these keys.

@@ -78,6 +78,12 @@ fn test_beside(plan: &Path, pipes: &Pipes) -> Result<TestFile, Failure> {
     })
 }
 
+/// Message of an error in this text, with a character of its line that only looks right.
+pub(super) fn json_error(error: &serde_json::Error, text: &str) -> String {
+    let line = text.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
+    tribunal_history::reading::with_look_alike(&error.to_string(), line, 0)
+}
+
 pub(super) fn read_schedule(path: &Path, pipes: &Pipes) -> Result<WrittenSchedule, Failure> {
     let text = read_flag("--schedule", path, pipes)?;
     let text = with_numbers(&text).map_err(|reason| {
@@ -88,7 +94,7 @@ pub(super) fn read_schedule(path: &Path, pipes: &Pipes) -> Result<WrittenSchedul
     })?;
     serde_json::from_slice(text.as_bytes()).map_err(|error| {
         usage(
-            format!("--schedule {}: {error}", path.display()),
+            format!("--schedule {}: {}", path.display(), json_error(&error, &text)),
             "give a file in the format of a run's schedule.json",
         )
     })

@@ -13,6 +13,7 @@ use tribunal_history::assertions::AssertionKind;
 use tribunal_history::known::Signature;
 use tribunal_history::{Digest, RunPlan, TestFile, WorldTiming};
 
+use super::files::json_error;
 use crate::failure::{Failure, usage};
 use crate::one_run::store::stored::plan_of;
 use crate::released::schedule_file::WrittenSchedule;
@@ -43,6 +44,9 @@ pub(crate) struct Head {
     /// Kind of the assertion that failed; `None` for other failures, and up to release 0.1.3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) assertion_kind: Option<AssertionKind>,
+    /// Whether the roles of the failing run showed a failover.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) failover: bool,
     /// Options whose values do not belong in a repository.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) options_to_give: Vec<String>,
@@ -110,7 +114,8 @@ impl Regression {
 }
 
 fn parse(text: &str) -> Result<Regression, String> {
-    let mut file: Value = serde_json::from_slice(text.as_bytes()).map_err(|it| it.to_string())?;
+    let mut file: Value =
+        serde_json::from_slice(text.as_bytes()).map_err(|it| json_error(&it, text))?;
     let version = &file["tribunal_regression"];
     if *version != VERSION {
         return Err(format!(

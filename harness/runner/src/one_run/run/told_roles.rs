@@ -1,9 +1,10 @@
 //! Adds sampled roles to a record for its reports. Samples are late, so no checker gets them.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use tribunal_engine::RunFolder;
-use tribunal_history::{NodeEvent, Record, Trial};
+use tribunal_history::{NodeEvent, Note, Record, Role, Trial};
 
 use super::FinishedRun;
 
@@ -33,6 +34,23 @@ pub fn told_record<'a>(
 }
 
 impl FinishedRun {
+    /// Whether a node of another project's system has taken the lead from another since the first
+    /// fault began.
+    pub(crate) fn has_failover(&self) -> bool {
+        let first = self.record.faults.iter().filter_map(|fault| fault.begun).min();
+        let mut leaders_before = BTreeSet::new();
+        self.folder.sampled_roles().into_iter().any(|event| {
+            let NodeEvent::Note { time, node, note: Note::Role { role: Role::Leader, .. } } = event
+            else {
+                return false;
+            };
+            if first.is_none_or(|first| time < first) {
+                leaders_before.insert(node);
+            }
+            !leaders_before.is_empty() && !leaders_before.contains(&node)
+        })
+    }
+
     /// Record of this run for the terminal and for Markdown.
     #[doc(hidden)]
     pub fn told_record(&self) -> Cow<'_, Record> {
