@@ -146,6 +146,6 @@ fn keep_watch(watch: &Weak<BypassWatch>) {
             known = watch.look_at_new(&known);
         }
         drop(watch);
-        std::thread::sleep((began.elapsed() * REST_FACTOR).clamp(REST_MIN, REST_MAX));
+        std::thread::park_timeout((began.elapsed() * REST_FACTOR).clamp(REST_MIN, REST_MAX));
     }
 }

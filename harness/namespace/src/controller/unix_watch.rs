@@ -47,7 +47,7 @@ impl UnixWatch {
         let weak = Arc::downgrade(&watch);
         std::thread::Builder::new().name("unix watch".into()).spawn(move || {
             while weak.upgrade().map(|watch| watch.look()).is_some() {
-                std::thread::sleep(INTERVAL);
+                std::thread::park_timeout(INTERVAL);
             }
         })?;
         Ok(watch)
