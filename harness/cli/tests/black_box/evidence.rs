@@ -372,12 +372,12 @@ fn a_command_that_always_hangs_on_one_node_is_no_pass() {
 #[test]
 fn commands_need_no_answer_of_a_follower_that_always_refuses() {
     let keys = r#"
-        workloads = ['register']
-        client = { port = 'it', program = 'python3', args = ['-S', '{here}/roles.py'], roles = true }
-        command = [
-            { name = 'a', run = ['test', '{node}', '=', 'n2'], unavailable = [1] },
-            { name = 'z', run = ['test', '{node}', '=', 'n2'], unavailable = [1], violation = [3], when = 'after' },
-        ]"#;
+workloads = ['register']
+client = { port = 'it', program = 'python3', args = ['{here}/roles.py'], roles = true }
+command = [
+    { name = 'a', run = ['test', '{node}', '=', 'n2'], unavailable = [1] },
+    { run = ['test', '{node}', '=', 'n2'], unavailable = [1], violation = [3], when = 'after' },
+]"#;
     let system = script_system("", keys).replace("max = 1, default = 1", "max = 3, default = 2");
     let Some(folder) = Folder::of(&system) else { return };
     folder.tribunal.file("mine/roles.py", include_str!("evidence/roles.py"));
