@@ -22,7 +22,27 @@ const PROGRAMS_MAX: usize = 4096;
 /// Code segment of 64-bit programs.
 const LONG_MODE: u64 = 0x33;
 
+/// The kernel's copy of an auxiliary vector, with the world's vDSO in place of the real one.
+pub(super) fn with_own_vdso(mut vector: Vec<u8>) -> Vec<u8> {
+    for entry in vector.chunks_exact_mut(2 * size_of::<u64>()) {
+        let (kind, value) = entry.split_at_mut(size_of::<u64>());
+        if *kind == libc::AT_SYSINFO_EHDR.to_le_bytes() {
+            value.copy_from_slice(&VDSO.to_le_bytes());
+        }
+    }
+    vector
+}
+
 impl World {
+    /// Handles `PR_GET_AUXV`. It returns the size of the whole vector, which may not fit.
+    pub(super) fn get_auxiliary_vector(&mut self, call: &Call) -> Handled {
+        let size = self.execute_unchanged(call)?;
+        let [_, at, room, ..] = call.args;
+        let vector = call.memory.bytes(at, room.min(size as u64) as usize)?;
+        call.memory.write_bytes(at, &with_own_vdso(vector))?;
+        Ok(Outcome::Return(size))
+    }
+
     pub(super) fn exec(&mut self, call: &Call) -> Handled {
         self.run_exec(call)?;
         let id = call.process;

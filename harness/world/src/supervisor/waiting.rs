@@ -25,6 +25,8 @@ pub(super) struct Wait {
     pub(super) watched: Vec<FileId>,
     /// File that stays open for the call, even if another thread closes its descriptor.
     pub(super) kept: Option<(i32, FileId)>,
+    /// Files of a poll. They stay open too, but the next look finds a closed descriptor invalid.
+    pub(super) polled: Vec<FileId>,
 }
 
 /// Effect of a signal on a waiting call.
@@ -134,7 +136,7 @@ impl World {
         for file in wait.watched {
             self.files.unwatch(file, id);
         }
-        if let Some((_, file)) = wait.kept {
+        for file in wait.polled.into_iter().chain(wait.kept.map(|(_, file)| file)) {
             self.release_file(file);
         }
     }

@@ -225,3 +225,53 @@ def file_times_follow_the_clock() -> object:
         new = os.stat(file.name).st_mtime
         is_stable = new == os.fstat(file.fileno()).st_mtime
         return old.st_atime, old.st_mtime, began - 1 < new <= time.time(), is_stable
+
+
+@case
+def a_poll_that_does_not_wait_lets_a_signal_in() -> object:
+    seen: list[int] = []
+    signal.signal(signal.SIGUSR1, lambda number, _: seen.append(number))
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+    signal.raise_signal(signal.SIGUSR1)
+    masks = signal_set(signal.SIGUSR1), bytes(128)
+    results = [(named(LIBC.ppoll(None, 0, bytes(16), mask)), len(seen)) for mask in masks]
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGUSR1])
+    return results
+
+
+@case
+def a_poll_follows_a_socket_that_another_thread_closes() -> object:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        theirs = socket.create_connection(server.getsockname()).detach()
+        ours = server.accept()[0].detach()
+    files = select.poll()
+    files.register(ours, select.POLLIN)
+
+    def close_both() -> None:
+        os.close(ours)
+        os.close(theirs)
+
+    began = time.monotonic()
+    threading.Timer(0.1, close_both).start()
+    return [events for _, events in files.poll(60_000)], time.monotonic() - began < 30
+
+
+@case
+def a_file_of_proc_is_new_at_each_read_from_its_start() -> object:
+    with open("/proc/sys/kernel/random/uuid", "rb", buffering=0) as file:
+        texts = {file.read(99), os.pread(file.fileno(), 99, 0)}
+        file.seek(0)
+        return len(texts | {file.read(99)})
+
+
+@case
+def every_copy_of_the_auxiliary_vector_names_one_vdso() -> object:
+    vdso_entry, get_vector = 33, 0x41555856
+    LIBC.getauxval.restype = ctypes.c_ulong
+    room = ctypes.create_string_buffer(1024)
+    with open("/proc/self/auxv", "rb") as file:
+        vectors = [file.read()]
+    if LIBC.prctl(get_vector, room, *map(ctypes.c_long, (len(room), 0, 0))) > 0:
+        vectors.append(room.raw)
+    named_ones = [dict(struct.iter_unpack("QQ", vector))[vdso_entry] for vector in vectors]
+    return [address == LIBC.getauxval(vdso_entry) for address in named_ones]

@@ -21,6 +21,9 @@ const REFUSED_FLAGS: i32 = libc::CLONE_UNTRACED
     | libc::CLONE_NEWNET
     | libc::CLONE_NEWNS;
 
+/// Request of `linux/prctl.h`, since Linux 6.4.
+const PR_GET_AUXV: i32 = 0x4155_5856;
+
 impl World {
     pub(super) fn create_child(&mut self, call: &Call) -> Handled {
         let flags = if call.number == libc::SYS_clone { call.int(0) } else { 0 };
@@ -108,6 +111,7 @@ impl World {
         match call.int(0) {
             libc::PR_SET_PDEATHSIG if call.args[1] <= 64 => *orphan_signal = call.int(1),
             libc::PR_GET_PDEATHSIG => call.memory.write_int(call.args[1], *orphan_signal)?,
+            PR_GET_AUXV => return self.get_auxiliary_vector(call),
             libc::PR_SET_TSC => return self.refuse(call, Errno::EPERM),
             _ => return Ok(Outcome::Pass),
         }

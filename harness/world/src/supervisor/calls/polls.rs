@@ -103,12 +103,21 @@ impl World {
                 file.map_or(POLLNVAL, |it| self.readiness(it, call.thread) & entry.events);
         }
         let ready = list.iter().filter(|it| it.revents != 0).count();
-        if ready > 0 || self.is_due(call) {
+        if ready > 0 || mask_at == 0 && self.is_due(call) {
             return Ok(Outcome::Return(ready as i64));
+        }
+        if self.is_due(call) {
+            // Unlike `epoll_pwait`, these calls let a signal in even if they do not wait.
+            let waited = self.wait(call, OnSignal::FailWithMask(mask_at));
+            return if waited == Ok(Outcome::Wait) { Ok(Outcome::Return(0)) } else { waited };
         }
         for entry in list.iter().filter(|it| it.fd >= 0) {
             let file = self.file_of(call, entry.fd)?;
             self.watch(call.thread, file, entry.events);
+            if call.is_first {
+                self.retain_file(file);
+                self.thread(call.thread).wait.polled.push(file);
+            }
         }
         self.wait(call, OnSignal::FailWithMask(mask_at))
     }

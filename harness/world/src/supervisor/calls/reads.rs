@@ -45,7 +45,7 @@ impl World {
             Kind::Stream { .. } | Kind::Signals(_) => self.read_stream(call, file),
             Kind::Timer(timer) => self.read_timer(call, timer, &buffers_of(call)?),
             Kind::Random => self.fill_with_random(call, &buffers_of(call)?),
-            Kind::Text(_) => self.read_text(call, file),
+            Kind::Text { .. } => self.read_text(call, file),
             Kind::Plain | Kind::Regular { .. } | Kind::Epoll(_) => Ok(Outcome::Pass),
         }
     }
@@ -57,7 +57,10 @@ impl World {
         let file = self.file_of(call, call.int(0))?;
         match &self.file(file).kind {
             Kind::Random => self.fill_with_random(call, &buffers_of(call)?),
-            Kind::Text(text) => copy_text(call, text, call.args[3] as usize).map(Outcome::Return),
+            Kind::Text { .. } => {
+                let text = self.text_from(call, file, call.args[3] as usize)?;
+                copy_text(call, text).map(Outcome::Return)
+            }
             _ => Ok(Outcome::Pass),
         }
     }
@@ -95,16 +98,15 @@ impl World {
 
     /// The position stays in the real file, so that the program can seek.
     fn read_text(&mut self, call: &Call, file: FileId) -> Handled {
-        let file = &*self.file(file);
-        let Kind::Text(text) = &file.kind else { return Err(Errno::EINVAL) };
-        let length = copy_text(call, text, lseek(file.copy()?, 0, Whence::SeekCur)? as usize)?;
-        lseek(file.copy()?, length, Whence::SeekCur)?;
+        let position = lseek(self.file(file).copy()?, 0, Whence::SeekCur)? as usize;
+        let length = copy_text(call, self.text_from(call, file, position)?)?;
+        lseek(self.file(file).copy()?, length, Whence::SeekCur)?;
         Ok(Outcome::Return(length))
     }
 }
 
-fn copy_text(call: &Call, text: &[u8], position: usize) -> Result<i64, Errno> {
-    let (buffers, rest) = (buffers_of(call)?, text.get(position..).unwrap_or_default());
-    let length = rest.len().min(buffers.len());
-    call.memory.scatter(&buffers, 0, &rest[..length]).map(|()| length as i64)
+fn copy_text(call: &Call, text: &[u8]) -> Result<i64, Errno> {
+    let buffers = buffers_of(call)?;
+    let length = text.len().min(buffers.len());
+    call.memory.scatter(&buffers, 0, &text[..length]).map(|()| length as i64)
 }

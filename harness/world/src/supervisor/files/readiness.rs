@@ -22,7 +22,7 @@ impl World {
     pub(in crate::supervisor) fn readiness(&mut self, id: FileId, thread: Pid) -> i16 {
         let file = self.file(id);
         let is_readable = match file.kind {
-            Kind::Plain | Kind::Regular { .. } | Kind::Random | Kind::Text(_) => {
+            Kind::Plain | Kind::Regular { .. } | Kind::Random | Kind::Text { .. } => {
                 return POLLIN | POLLRDNORM | POLLOUT | POLLWRNORM;
             }
             Kind::Stream { .. } => return file.copy().map_or(0, descriptors::readiness),
