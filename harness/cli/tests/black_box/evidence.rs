@@ -266,7 +266,10 @@ fn a_regression_test_passes_only_if_its_assertion_is_evaluated() {
     let Some(folder) = Folder::of_script(&report("sorted", "false"), IDLE) else { return };
     folder.run_calmly().exits(1);
     folder.unpack();
-    folder.retest(&script_system(&report("sorted", "true"), IDLE)).exits(0);
+    let fixed = script_system(&report("sorted", "true"), IDLE);
+    folder.retest(&fixed).exits(0);
+    // Outside an archive, this text is no mask.
+    folder.retest(&format!("# See [secret].\n{fixed}")).exits(0);
     let other = script_system(&report("other", "true"), IDLE);
     folder.retest(&other).exits(2).prints("no program evaluated assertion 'sorted'");
     let harmless = report("sorted", "true").replace("always", "sometimes");

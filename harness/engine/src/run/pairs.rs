@@ -73,7 +73,7 @@ impl Run {
     /// Node with state, if the drawn faults of this family have met only proxies and the like.
     pub(super) fn spared_state(&self, live: &Live, family: FaultFamily) -> Option<NodeId> {
         let groups = self.topology().groups();
-        // Some group has the state.
+        // If no group is known to hold state, it must be in those behind the proxies.
         let is_unclear = !groups.iter().any(Group::holds_state);
         let has_state = |group: &Group| group.holds_state() || is_unclear && !group.serves;
         let holders = groups.iter().filter(|group| group.harmed && has_state(group));

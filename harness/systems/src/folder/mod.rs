@@ -113,11 +113,12 @@ fn is_hidden(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(['.', '_']))
 }
 
-/// Files that nodes on other machines get. Python needs its modules, whatever their names.
+/// Files that nodes on other machines get. Python needs its modules, also those with a `_`.
 fn copied_files(folder: &Path) -> Vec<PathBuf> {
     let is_python = |path: &Path| {
-        path.extension().is_some_and(|it| it == "py" || it == "so")
-            || path.join("__init__.py").is_file()
+        let is_module = path.extension().is_some_and(|it| it == "py" || it == "so");
+        path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('_'))
+            && (is_module || path.join("__init__.py").is_file())
     };
     files_of(folder, &|path| is_hidden(path) && !is_python(path))
 }
@@ -200,7 +201,7 @@ mod tests {
     #[test]
     fn a_copy_has_modules_of_python_but_no_caches() {
         let folder = tempfile::tempdir().unwrap();
-        let names = ["_inner/__init__.py", "__pycache__/a.pyc", "_build/a"];
+        let names = ["_inner/__init__.py", "__pycache__/a.pyc", "_build/a", "b/.secrets.py"];
         let paths = names.map(|name| folder.path().join(name));
         for path in &paths {
             std::fs::create_dir(path.parent().unwrap()).unwrap();

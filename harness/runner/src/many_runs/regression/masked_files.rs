@@ -42,15 +42,18 @@ impl MaskedFiles {
 /// # Errors
 /// Names a line with a mask.
 pub(super) fn require_values(plan: &Path, here: &Path) -> Result<(), Failure> {
+    // A folder of the user's own has no masks, whatever its files say.
+    if !is_unpacked(plan, here) {
+        return Ok(());
+    }
     let list = plan.with_file_name(MaskedFiles::FILE);
     let listed = list.is_file().then(|| read_text(&list, FILE_BYTES_MAX).ok()).flatten();
     let files = match listed.and_then(|text| serde_json::from_str(&text).ok()) {
-        // The user may have given a folder of their own.
-        Some(MaskedFiles(files)) if is_unpacked(plan, here) => {
+        Some(MaskedFiles(files)) => {
             files.into_iter().map(|(name, count)| (plan.with_file_name(name), count)).collect()
         }
         // Archives of release 0.1.3 have no list.
-        _ => vec![(here.join("system.toml"), 0)],
+        None => vec![(here.join("system.toml"), 0)],
     };
     for (path, own_count) in files.into_iter().filter(|(path, _)| path.is_file()) {
         let masks = masks_in(&read_text(&path, FILE_BYTES_MAX).unwrap_or_default());
