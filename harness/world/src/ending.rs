@@ -33,6 +33,53 @@ pub struct Ending {
     pub timing: String,
     /// Holds that took effect, in order of time.
     pub holds: Vec<HeldThread>,
+    /// Times in which the world has slowed a thread on its own, in their order.
+    pub delays: Vec<Delay>,
+    /// Real use of the processor by each program of each host, largest first.
+    pub usage: Vec<ProcessorUse>,
+    /// Real processor time of the supervisor.
+    pub supervisor_time: Nanos,
+    /// Whether the machine's processor cannot trap `cpuid`, so that programs find its random numbers.
+    pub shows_random_numbers: bool,
+}
+
+/// Rests in a row by which the world has slowed one thread.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Delay {
+    /// Id of the thread in the world.
+    pub thread: i32,
+    /// Its program and host, such as `etcd on n2`.
+    pub program: String,
+    /// Reason for the rests.
+    pub cause: DelayCause,
+    /// Time of the history at which the first began.
+    pub began: Nanos,
+    /// Length of all together.
+    pub lasted: Nanos,
+}
+
+/// Behaviour for which a thread gets a [`Delay`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DelayCause {
+    /// Its calls achieved nothing.
+    Polling,
+    /// It called nothing but `sched_yield`.
+    Yielding,
+    /// It computed for seconds without a call.
+    Computing,
+}
+
+/// Real cost of all processes of one program on one host.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProcessorUse {
+    /// Program and host, such as `etcd on n2`.
+    pub program: String,
+    /// Processor time, without that of the supervisor.
+    pub time: Nanos,
+    /// Number of calls that have stopped. The supervisor's time grows with it.
+    pub calls: u64,
+    /// Thread that has used most of that time, if one has: its time, its id and its name.
+    pub busiest: Option<(Nanos, i32, String)>,
 }
 
 /// Thread that a hold kept waiting.
@@ -85,4 +132,9 @@ pub enum GapKind {
     Inexact,
     /// Real time had an effect, so the run may not repeat.
     Unrepeatable,
+    /// Two nodes have used one file or socket, which separate machines could not.
+    Shared,
+    /// A program has read a file that an earlier run left under the same `{run}`. That could
+    /// explain any violation.
+    Leftover,
 }

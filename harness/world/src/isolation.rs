@@ -6,6 +6,7 @@
 
 mod entry;
 pub(crate) mod folders;
+pub(crate) mod hosts;
 mod keeper;
 mod names;
 pub(crate) mod node_data;

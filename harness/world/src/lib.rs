@@ -28,12 +28,14 @@ mod sys;
 mod trace;
 
 pub use controller::{VirtualHost, VirtualOptions, set_load, virtual_cluster};
-pub use ending::{Ending, Gap, GapKind, HeldThread};
+pub use ending::{Delay, DelayCause, Ending, Gap, GapKind, HeldThread, ProcessorUse};
 pub use ids::{HostId, Member};
 pub use isolation::{WORLD_COMMAND, run_world};
 pub use layout::{ROOT, RUN_FOLDER, RUN_ID};
 pub use looking::{Looking, Until};
-pub use outside::{INSIDE_COMMAND, base_environment, probe, run_inside};
+pub use outside::{
+    INSIDE_COMMAND, base_environment, hides_random_numbers, named_entries, probe, run_inside,
+};
 pub use outside::{Interrupter, RunningWorld, WorldOptions};
 pub use outside::{VISIT_COMMAND, run_visit};
 pub use sights::{ListedCall, Reply, SIGHTS_FILE, Sights, Standstill, StoppedProcess};

@@ -24,7 +24,7 @@ use nix::errno::Errno;
 use tribunal_history::Seed;
 
 use crate::ids::{HostId, Time};
-pub(crate) use addresses::{CONTROLLER_ADDRESS, address_of};
+pub(crate) use addresses::{CONTROLLER_ADDRESS, address_of, is_loopback};
 pub(crate) use link::LinkCounters;
 use link::Links;
 pub(crate) use options::{Name, Options};

@@ -18,26 +18,31 @@ mod instructions;
 mod loops;
 mod machines;
 pub(crate) mod memory;
+mod names;
+mod pace;
 mod proc_files;
 mod processes;
 mod refusals;
 mod requests;
 mod scheduler;
 mod signals;
+mod spins;
 mod stops;
 mod threads;
 mod timers;
 mod timing;
 mod turn;
+mod usage;
 mod waiting;
 mod watch;
 
 pub(crate) use watch::Watch;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::File;
 use std::io;
+use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -45,6 +50,7 @@ use nix::unistd::Pid;
 use tribunal_history::Seed;
 
 use crate::ids::{Origin, Time};
+use crate::isolation::hosts::Spaces;
 use crate::network::Network;
 use crate::sys::own_signals;
 use crate::trace::Trace;
@@ -68,6 +74,14 @@ pub(crate) struct Setup {
     pub(crate) clock_file: PathBuf,
     /// One path on each file system that belongs to the world.
     pub(crate) own_folders: Vec<PathBuf>,
+    /// Namespaces of the hosts, in their order.
+    pub(crate) hosts: Vec<Spaces>,
+    /// See [`WorldOptions::named_entries`](crate::WorldOptions::named_entries).
+    pub(crate) named_entries: BTreeSet<String>,
+    /// Unbound Unix socket in the machine's network.
+    pub(crate) claim: OwnedFd,
+    /// Reading of the wall clock at the beginning, in seconds.
+    pub(crate) date: u32,
     pub(crate) trace: Option<File>,
     /// Trace of an earlier run to compare with.
     pub(crate) expected: Option<File>,
@@ -96,7 +110,10 @@ pub(crate) struct World {
     file_status: calls::FileStatus,
     network: Network,
     machines: machines::Machines,
+    names: names::Names,
     processor: instructions::Processor,
+    delays: pace::Delays,
+    usage: usage::Usage,
     trace: Trace,
     watch: Option<Box<Watch>>,
     refusals: refusals::Refusals,
@@ -110,6 +127,8 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
     let page = clock_page::ClockPage::create(&setup.clock_file)?;
     let first = first_process::start(&setup)?;
     let _ticks = own_signals::listen()?;
+    let clocks = clocks::Clocks::new(setup.date);
+    let names = names::Names::new(setup.named_entries, setup.seed, setup.claim);
     let mut world = World {
         now: 0,
         origin: Origin::default(),
@@ -123,14 +142,17 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
         threads: BTreeMap::new(),
         processes: BTreeMap::new(),
         censuses: BTreeMap::new(),
-        clocks: clocks::Clocks::default(),
         page,
         timers: timers::Timers::default(),
         futexes: calls::Futexes::default(),
         files: files::Files::new()?,
         file_status: calls::FileStatus::new(&setup.own_folders)?,
         network: Network::new(setup.seed.child("network")),
-        machines: machines::Machines::default(),
+        machines: machines::Machines::new(setup.hosts, &clocks),
+        clocks,
+        names,
+        delays: pace::Delays::default(),
+        usage: usage::Usage::default(),
         processor: instructions::Processor::default(),
         trace: Trace::new(setup.trace, setup.expected, calls::name_of),
         watch: setup.watch,
@@ -140,6 +162,7 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
     };
     world.adopt_first()?;
     world.run(setup.time_limit);
+    crate::sys::traps::remove();
     world.finish()
 }
 
@@ -202,6 +225,9 @@ impl World {
             digest: self.trace.digest,
             divergence: self.trace.divergence,
             virtual_ns: self.now,
+            delays: self.delays.into_list(),
+            usage: self.usage.into_list(),
+            supervisor_time: usage::own_time(),
             timing: timing::Timing::draw(self.branches.first_seed.child("timing")).to_string(),
             ..ending
         })

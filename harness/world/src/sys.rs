@@ -3,16 +3,15 @@
 
 pub(crate) mod capabilities;
 #[cfg(target_arch = "x86_64")]
-pub(crate) mod cpuid;
-#[cfg(target_arch = "x86_64")]
 pub(crate) mod descriptors;
 pub(crate) mod inheritance;
 #[cfg(target_arch = "x86_64")]
 pub(crate) mod own_signals;
-pub(crate) mod segments;
 pub(crate) mod terminal;
 #[cfg(target_arch = "x86_64")]
 pub(crate) mod tracing;
+#[cfg(target_arch = "x86_64")]
+pub(crate) mod traps;
 
 use std::io;
 

@@ -1,12 +1,12 @@
 //! Terminal text of one run: the last output of the run, and the output of `tribunal show`.
 
-use tribunal_history::{Record, Trial};
+use tribunal_history::{GateKind, Record, Trial};
 
 use crate::Style;
 use crate::faults::view::fault_views;
-use crate::run::rows::Row;
+use crate::run::rows::{Row, SENTENCE_MAX};
 use crate::run::summary::Summary;
-use crate::text::counted;
+use crate::text::{clean, counted};
 use crate::text_table::{align, joined};
 use crate::violation::decisive_pair::WitnessRow;
 use crate::violation::text_counterexample::TextCounterexample;
@@ -22,8 +22,14 @@ const INDENT: usize = 15;
 pub fn terminal(trial: &Trial, record: &Record, style: Style) -> String {
     let summary = Summary::new(trial, record, &fault_views(trial, record));
     let mut out = verdict_and_cause(&summary, style);
+    let usage = GateKind::ProcessorUse.to_string();
     for (name, rows) in tables(&summary) {
-        push_rows(&mut out, name, rows.iter(), style);
+        push_rows(&mut out, name, rows.iter().filter(|row| row.name != usage), style);
+    }
+    // A table would cut this row short.
+    if let Some(row) = trial.health_row(GateKind::ProcessorUse) {
+        let text = clean(&row.figure, 3 * SENTENCE_MAX);
+        out.push_str(&format!("  {:width$}{text}\n", "processor", width = INDENT - 2));
     }
     for cut in &summary.cuts {
         out.push_str(&format!("  (not shown: {cut})\n"));

@@ -27,6 +27,13 @@ pub(super) fn findings() -> (Vec<Finding>, String) {
         "no --cluster virtual, so runs of unmodified programs do not repeat exactly",
         tribunal_world::probe(THIS_PROGRAM.as_ref()).err().map(cause_and_remedy),
     );
+    let shows = worlds.ok && !tribunal_world::hides_random_numbers();
+    let random_numbers = shows.then(|| {
+        let what = "this processor cannot trap cpuid, so programs can use rdrand".into();
+        let remedy = "check with `tribunal doctor --system FOLDER --cluster virtual`".into();
+        let cost = "a virtual run does not repeat if it uses std::random_device or the like";
+        finding("random numbers in worlds", cost, Some((what, remedy)))
+    });
     let [can, worlds_can] = [&namespaces, &worlds].map(|it| if it.ok { "can" } else { "cannot" });
     let faults = match (tracer.ok, namespaces.ok && fuse.ok) {
         (true, true) => "clock faults, and in namespaces power cuts and disk faults",
@@ -42,10 +49,8 @@ pub(super) fn findings() -> (Vec<Finding>, String) {
         let lack = lack.map(|what| (what, "see `tribunal help namespaces`".into()));
         finding("links in namespaces", "--cluster namespace skips these faults of links", lack)
     });
-    (
-        [namespaces].into_iter().chain(links).chain([tracer, fuse, worlds]).collect::<Vec<_>>(),
-        summary,
-    )
+    let all = [namespaces].into_iter().chain(links).chain([tracer, fuse, worlds]);
+    (all.chain(random_numbers).collect(), summary)
 }
 
 fn cause_and_remedy(error: ClusterError) -> (String, String) {

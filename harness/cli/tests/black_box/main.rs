@@ -78,6 +78,8 @@ mod verdicts;
 mod virtual_branches;
 mod virtual_looks;
 mod virtual_machines;
+mod virtual_names;
+mod virtual_pace;
 mod virtual_shrink;
 mod virtual_supervisor;
 mod virtual_world;

@@ -63,10 +63,10 @@ fn a_node_has_fixed_paths_and_a_private_tmp() {
     let Some(tribunal) = store() else { return };
     let outside = tempfile::NamedTempFile::new_in("/tmp").unwrap();
     tribunal.file("hidden", outside.path().to_str().unwrap());
-    let look = "echo saw $(uname -n; pwd; getent hosts n1) {run} $NO_COLOR; \
+    let look = "echo saw $(uname -n; pwd; getent hosts n1) $NO_COLOR; \
                 test -e $(cat {here}/hidden) || echo private >result";
     run(&tribunal, &after(look), &[], "").exits(0);
-    assert_eq!(seen(&tribunal), ["n1 /run/tribunal/nodes/n1/data 127.255.0.11 n1 virtual"]);
+    assert_eq!(seen(&tribunal), ["n1 /run/tribunal/nodes/n1/data 127.255.0.11 n1"]);
     assert_eq!(stored(&tribunal, "nodes/n1/data/result"), "private\n");
 }
 
@@ -102,21 +102,6 @@ fn a_daemon_takes_faults_and_its_crash_is_a_violation() {
     assert_evidence(&tribunal, &["SIGKILL to 1 process", "SIGSTOP to 1 process"]);
     let crashes = after("redis-server \"$@\" & (sleep 0.8; kill -USR2 $!) & exit");
     run(&tribunal, &crashes, &[], "--recovery-limit 1s").exits(1).prints("SIGUSR2");
-}
-
-#[test]
-fn nodes_share_no_keys_and_a_shared_socket_is_a_gap() {
-    let Some(tribunal) = store().filter(|_| has_program("python3")) else { return };
-    let names = "import ctypes, socket; \
-                 print('saw', ctypes.CDLL(None).shmget(7, 1, 0o3600) >= 0); \
-                 socket.socket(socket.AF_UNIX).bind(b'\\0admin')";
-    tribunal.file("names.py", names);
-    let system = after("python3 -S {here}/names.py").replace("max = 1", "max = 2");
-    // Two servers that share no data have no verdict of interest.
-    run(&tribunal, &system, &[], "--nodes 2").prints("an abstract Unix socket of another node");
-    for node in ["n1", "n2"] {
-        assert!(stored(&tribunal, &format!("nodes/{node}/stdout.log")).contains("saw True"));
-    }
 }
 
 #[test]

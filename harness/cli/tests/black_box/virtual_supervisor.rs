@@ -11,7 +11,7 @@ const CHANCE: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/tests/black_box/virtual_world/chance.py");
 
 /// Output of a program, and the report about its world.
-fn inside(args: &[&str]) -> Option<(String, Ending)> {
+pub(crate) fn inside(args: &[&str]) -> Option<(String, Ending)> {
     (has_worlds() && has_program("python3")).then(|| {
         let ended = Ended::of(Command::new(program()).arg("inside").args(args));
         let ending = serde_json::from_str(ended.stderr.lines().last().unwrap());
@@ -19,7 +19,7 @@ fn inside(args: &[&str]) -> Option<(String, Ending)> {
     })
 }
 
-fn python(code: &str) -> Option<(String, Ending)> {
+pub(crate) fn python(code: &str) -> Option<(String, Ending)> {
     inside(&["python3", "-Sc", code])
 }
 
@@ -55,6 +55,17 @@ fn refused_and_unlisted_calls_fail_and_are_named() {
     let named: Vec<_> = ending.gaps.into_iter().map(|it| it.what).collect();
     let calls = ["io_uring_setup", "ptrace", "number 1000"];
     assert_eq!(named, calls.map(|it| format!("the system call {it}")));
+}
+
+#[test]
+fn a_gap_is_named_in_words() {
+    let code = "import socket as s
+for ask in (lambda: s.socket(proto=262), lambda: s.socket(17), lambda: s.socket().getsockopt(6, 36)):
+    try: ask()
+    except OSError: pass";
+    let Some((_, ending)) = python(code) else { return };
+    let named: Vec<_> = ending.gaps.into_iter().map(|it| it.what).collect();
+    assert_eq!(named, ["MPTCP", "a socket of the family AF_PACKET", "the socket option TCP_INQ"]);
 }
 
 #[test]

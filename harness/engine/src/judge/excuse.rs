@@ -146,7 +146,7 @@ impl ViolationClass {
     pub const OF_HANGS: &[Self] = &[Self::NoProgress, Self::EndlessJob, Self::MissedDeadline];
 
     /// Every class.
-    pub(super) const ALL: &[Self] = &[
+    pub const ALL: &[Self] = &[
         Self::Crash,
         Self::FailedStart,
         Self::NoProgress,

@@ -19,7 +19,7 @@ const WORDS_MAX: usize = 200;
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 27] = [
+    const FIXED: [GateKind; 28] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -47,6 +47,7 @@ impl GateKind {
         GateKind::AssertionNote,
         GateKind::Separated,
         GateKind::Remark,
+        GateKind::ProcessorUse,
     ];
 
     /// Kind of a stored gate with this name.
@@ -97,6 +98,7 @@ impl GateKind {
             GateKind::AssertionNote => ["note on assertions", ""],
             GateKind::Separated => ["partitions separate the nodes", ""],
             GateKind::Remark => ["remark", ""],
+            GateKind::ProcessorUse => ["real processor time", ""],
             GateKind::Assertion(message) => [ASSERTION, message],
             GateKind::Threshold(limit) => [THRESHOLD, limit],
             GateKind::Other(name) => [name, ""],

@@ -71,6 +71,8 @@ pub enum GateKind {
     Separated,
     /// Sentence about something that the run left out or replaced.
     Remark,
+    /// Programs for which a virtual world has needed the real processor.
+    ProcessorUse,
 }
 
 impl GateKind {

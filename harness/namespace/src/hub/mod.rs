@@ -2,7 +2,7 @@
 
 pub(crate) mod devices;
 pub(crate) mod host_names;
-mod networks;
+pub(crate) mod networks;
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};

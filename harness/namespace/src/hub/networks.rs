@@ -77,7 +77,7 @@ pub(super) fn enter(network: &OwnedFd) -> Result<(), Refusal> {
 }
 
 /// Current namespace of this kind.
-pub(super) fn own_namespace(kind: &str) -> Result<OwnedFd, Refusal> {
+pub fn own_namespace(kind: &str) -> Result<OwnedFd, Refusal> {
     let file = File::open(format!("/proc/self/ns/{kind}"));
     file.map(OwnedFd::from).map_err(Step::Other("open a namespace").failed())
 }

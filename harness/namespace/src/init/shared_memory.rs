@@ -29,7 +29,7 @@ pub(super) fn mount_own(folder: &Path, named: &[PathBuf]) -> io::Result<()> {
     if let Err(errno) = mount(Some("shm"), &shm, Some("tmpfs"), flags, Some("mode=1777")) {
         return note_boot_gap(folder, &format!("/dev/shm outlasts power cuts: {errno}"));
     }
-    kept.restore()
+    kept.show_in(&shm)
 }
 
 /// Entries of a folder that stay visible when a new file system covers it.
@@ -45,9 +45,10 @@ impl KeptEntries {
         KeptEntries(entries.into_iter().filter_map(open).collect())
     }
 
-    /// Mounts each entry at its former path.
-    pub fn restore(&self) -> io::Result<()> {
+    /// Mounts each entry in this folder, under its former name.
+    pub fn show_in(&self, folder: &Path) -> io::Result<()> {
         for (entry, file) in &self.0 {
+            let entry = &folder.join(entry.file_name().unwrap_or_default());
             if file.metadata()?.is_dir() { fs::create_dir(entry) } else { fs::write(entry, "") }?;
             let (source, none) = (format!("/proc/self/fd/{}", file.as_raw_fd()), None::<&str>);
             mount(Some(source.as_str()), entry, none, MsFlags::MS_BIND | MsFlags::MS_REC, none)?;

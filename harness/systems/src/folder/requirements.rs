@@ -1,7 +1,7 @@
 //! Programs and values that a folder takes from the machine on which it runs.
 
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use tribunal_history::Plan;
 
@@ -57,6 +57,15 @@ impl FolderSystem {
     #[doc(hidden)]
     pub fn command_words(&self) -> Vec<String> {
         command_texts(&self.described).iter().map(|it| it.outline()).collect()
+    }
+
+    /// Files of the folder, apart from hidden ones. A description in this program has none.
+    #[doc(hidden)]
+    pub fn files(&self) -> Vec<PathBuf> {
+        match self.here.parent() {
+            Some(_) => super::files_of(&self.here, &super::is_hidden),
+            None => Vec::new(),
+        }
     }
 
     /// Values that runs mask.

@@ -20,7 +20,7 @@ use super::machine::VirtualMachine;
 use super::observer::Observer;
 use super::sockets::Sockets;
 use crate::HostId;
-use crate::layout::{MACHINES, ROOT, RUN_FOLDER, RUN_ID, data_of};
+use crate::layout::{MACHINES, ROOT, RUN_FOLDER, RUN_ID, data_of, run_id};
 use crate::network::address_of;
 use crate::outside::broken;
 use crate::protocol::Request;
@@ -48,7 +48,7 @@ pub struct VirtualOptions {
 pub fn virtual_cluster(options: VirtualOptions) -> LiveCluster<VirtualHost> {
     let live = LiveOptions {
         folder: RUN_FOLDER.into(),
-        run_id: RUN_ID.into(),
+        run_id: run_id(options.seed),
         token: options.token.clone(),
         lossy: options.lossy,
         all_notes: false,

@@ -10,8 +10,9 @@ use nix::sys::prctl::set_name;
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::{AccessFlags, access, setsid};
 use tribunal_cluster::THIS_PROGRAM;
-use tribunal_namespace::isolating::{Refusal, Step, activate_loopback, mount_proc, send};
+use tribunal_namespace::isolating::{Refusal, Step, mount_proc, send};
 
+use super::hosts::{self, Spaces};
 use super::{Report, folders, names, node_data};
 use crate::{Ending, WorldOptions};
 
@@ -29,11 +30,12 @@ fn isolate_and_supervise(options: &WorldOptions, channel: &OwnedFd) -> io::Resul
     let expected = open(options.expected.as_deref(), |path| File::open(path))?;
     let program = find_program(options)?;
     let supervise = prepare(options, program.clone(), [trace, expected], channel)?;
-    if let Err(refusal) = isolate(options, &program) {
-        return Ok(Report::Refused(refusal.explain()));
-    }
+    let hosts = match isolate(options, &program) {
+        Ok(hosts) => hosts,
+        Err(refusal) => return Ok(Report::Refused(refusal.explain())),
+    };
     send(channel, &Report::Ready, &[])?;
-    let ending = supervise()?;
+    let ending = supervise(hosts)?;
     if options.keeps_data && options.run_folder.is_some() {
         node_data::copy_out(options.nodes);
     }
@@ -59,25 +61,19 @@ fn find_program(options: &WorldOptions) -> io::Result<PathBuf> {
     found.ok_or_else(|| io::Error::other(format!("there is no program {}", program.display())))
 }
 
-fn isolate(options: &WorldOptions, program: &Path) -> Result<(), Refusal> {
-    for (flag, name) in [
-        (CloneFlags::CLONE_NEWNS, "mnt"),
-        (CloneFlags::CLONE_NEWNET, "net"),
-        (CloneFlags::CLONE_NEWIPC, "ipc"),
-        (CloneFlags::CLONE_NEWUTS, "uts"),
-    ] {
+fn isolate(options: &WorldOptions, program: &Path) -> Result<Vec<Spaces>, Refusal> {
+    for (flag, name) in [(CloneFlags::CLONE_NEWNS, "mnt"), (CloneFlags::CLONE_NEWUTS, "uts")] {
         unshare(flag).map_err(Step::Namespace(name).failed())?;
     }
     mount_proc().map_err(Step::MountProc.failed())?;
-    // It carries nothing, but programs ask for a list of the devices.
-    activate_loopback()?;
     // Without a terminal, no program can wait for the user.
     setsid().map_err(Step::Other("leave the terminal").failed())?;
     umask(Mode::from_bits_truncate(0o022));
     let files = names::files(options.nodes);
     folders::mount_all(options, program)
         .map_err(Step::Other("mount a private /tmp and /run").failed())?;
-    names::install(&files).map_err(Step::Other("mount a private /etc/hosts").failed())
+    names::install(&files).map_err(Step::Other("mount a private /etc/hosts").failed())?;
+    hosts::create(options.nodes)
 }
 
 /// Returns the function that supervises the isolated world.
@@ -87,9 +83,11 @@ fn prepare(
     program: PathBuf,
     [trace, expected]: [Option<File>; 2],
     channel: &OwnedFd,
-) -> io::Result<impl FnOnce() -> io::Result<Ending>> {
+) -> io::Result<impl FnOnce(Vec<Spaces>) -> io::Result<Ending>> {
     let watch = crate::supervisor::Watch::open(options, channel)?;
-    Ok(move || {
+    // Its network is still the machine's, in which other worlds see its name.
+    let claim = std::os::unix::net::UnixDatagram::unbound()?.into();
+    Ok(move |hosts| {
         crate::supervisor::supervise(crate::supervisor::Setup {
             seed: options.seed,
             program,
@@ -99,7 +97,11 @@ fn prepare(
             time_limit: options.time_limit.as_nanos().try_into().unwrap_or(i64::MAX),
             real_limit: options.real_limit,
             clock_file: crate::layout::CLOCK_FILE.into(),
-            own_folders: folders::own().into_iter().map(|(folder, _)| folder).collect(),
+            own_folders: folders::own(),
+            hosts,
+            named_entries: options.named_entries.clone(),
+            claim,
+            date: options.date,
             trace,
             expected,
             watch,
@@ -113,6 +115,6 @@ fn prepare(
     _: PathBuf,
     _: [Option<File>; 2],
     _: &OwnedFd,
-) -> io::Result<fn() -> io::Result<Ending>> {
+) -> io::Result<fn(Vec<Spaces>) -> io::Result<Ending>> {
     Err(io::ErrorKind::Unsupported.into())
 }

@@ -25,7 +25,7 @@ pub(crate) fn address_of(host: HostId) -> Ipv4Addr {
 }
 
 /// Whether each host has this address for itself: `::1` and the lower half of 127.0.0.0/8.
-pub(super) fn is_loopback(address: IpAddr) -> bool {
+pub(crate) fn is_loopback(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(address) => matches!(address.octets(), [127, ..128, _, _]),
         IpAddr::V6(address) => address.is_loopback(),

@@ -20,9 +20,14 @@ const INHERITED: [&str; 13] = [
     "RUBYLIB",
 ];
 
-/// Python must write no compiled modules, because the next run would find them.
-const FIXED: [(&str, &str); 3] =
-    [("LANG", "C.UTF-8"), ("PYTHONDONTWRITEBYTECODE", "1"), ("TZ", "UTC")];
+const FIXED: [(&str, &str); 4] = [
+    ("LANG", "C.UTF-8"),
+    // The search for leaks, which AddressSanitizer includes, needs `ptrace` at each exit.
+    ("LSAN_OPTIONS", "detect_leaks=0"),
+    // The next run would find the compiled modules.
+    ("PYTHONDONTWRITEBYTECODE", "1"),
+    ("TZ", "UTC"),
+];
 
 /// Variables that every program of a world gets, in a fixed order.
 pub fn base_environment() -> Vec<(OsString, OsString)> {

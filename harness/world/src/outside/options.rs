@@ -1,5 +1,6 @@
 //! Description of a world.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -30,6 +31,11 @@ pub struct WorldOptions {
     /// Paths that must stay visible although the world has its own `/tmp` and similar folders. The
     /// working directory and the paths in `args` and `env` need no entry.
     pub kept: Vec<PathBuf>,
+    /// Entries of the temporary folders that one node may get from another. See
+    /// [`named_entries`](crate::named_entries).
+    pub named_entries: BTreeSet<String>,
+    /// Reading of the wall clock when the world begins, in seconds since 1970.
+    pub date: u32,
     /// Virtual time after which the world fails.
     pub time_limit: Duration,
     /// Real time after which the world fails.
@@ -45,6 +51,9 @@ pub struct WorldOptions {
 }
 
 impl WorldOptions {
+    /// 2030-01-01 00:00 UTC.
+    pub const USUAL_DATE: u32 = 1_893_456_000;
+
     /// World without nodes, for up to a virtual day and a real hour.
     pub fn new(seed: Seed, args: Vec<OsString>) -> WorldOptions {
         WorldOptions {
@@ -56,6 +65,8 @@ impl WorldOptions {
             run_folder: None,
             keeps_data: true,
             kept: Vec::new(),
+            named_entries: BTreeSet::new(),
+            date: WorldOptions::USUAL_DATE,
             time_limit: Duration::from_secs(86_400),
             real_limit: Duration::from_secs(3_600),
             trace: None,

@@ -12,6 +12,12 @@ use super::{RunningWorld, WorldOptions};
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Whether the processor lets a world hide its random numbers from programs.
+pub fn hides_random_numbers() -> bool {
+    let flags = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+    flags.split_whitespace().any(|flag| flag == "cpuid_fault")
+}
+
 /// Runs `tribunal --version` in a world. Blocks the thread, usually for a tenth of a second.
 ///
 /// # Errors

@@ -68,7 +68,7 @@ fn execute(command: &mut Command, mounts: &File, has_terminal: bool) -> io::Resu
     setns(mounts, CloneFlags::CLONE_NEWNS)?;
     env::set_current_dir(working)?;
     // Only machines that restrict `ptrace` to parents need it, and there the debugger complains.
-    let _ = capabilities::pass_on_tracing();
+    let _ = capabilities::pass_on(capabilities::CAP_SYS_PTRACE);
     if has_terminal {
         // Ctrl-C then reaches the debugger, and does not end the world.
         setpgid(Pid::from_raw(0), Pid::from_raw(0))?;

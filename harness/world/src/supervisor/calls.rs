@@ -6,9 +6,11 @@ mod file_names;
 mod file_status;
 mod filter;
 mod futexes;
+mod gap_names;
 mod locks;
 mod machine;
 mod machine_files;
+mod old_tmpfs;
 mod polls;
 mod reads;
 mod rights;
@@ -23,7 +25,7 @@ mod writes;
 
 use nix::errno::Errno;
 
-pub(super) use file_status::FileStatus;
+pub(super) use file_status::{FileStatus, real_time};
 pub(super) use filter::filter;
 pub(super) use futexes::{FutexKey, Futexes};
 use table::{TABLE, TREATMENTS, Treatment};

@@ -7,13 +7,8 @@ use tribunal_tracer::parts::{MONOTONIC_IDS, Skew, WALL_IDS};
 use super::World;
 use crate::ids::{HostId, SECOND, Time};
 
-/// Reading of a true clock when the world begins: 2030-01-01, and 1,000 s after the boot.
-pub(super) const fn origin(clock: Clock) -> i64 {
-    match clock {
-        Clock::Wall => 1_893_456_000 * SECOND,
-        Clock::Monotonic => 1_000 * SECOND,
-    }
-}
+/// Time for which the machines have run when the world begins.
+const UPTIME: Time = 1_000 * SECOND;
 
 /// Clock that a `clockid_t` follows. Clocks of processor time follow none.
 pub(super) fn clock_of(id: i32) -> Result<Clock, Errno> {
@@ -41,27 +36,41 @@ struct HostClock {
 }
 
 /// Both clocks of each host.
-#[derive(Default)]
-pub(super) struct Clocks(Vec<[HostClock; 2]>);
+pub(super) struct Clocks {
+    hosts: Vec<[HostClock; 2]>,
+    date: i64,
+}
 
 impl Clocks {
+    pub(super) fn new(date: u32) -> Clocks {
+        Clocks { hosts: Vec::new(), date: i64::from(date) * SECOND }
+    }
+
+    /// Reading of a true clock when the world begins.
+    pub(super) const fn origin(&self, clock: Clock) -> i64 {
+        match clock {
+            Clock::Wall => self.date,
+            Clock::Monotonic => UPTIME,
+        }
+    }
+
     fn get(&self, host: HostId, clock: Clock) -> &HostClock {
         const TRUE: HostClock = HostClock { skew: None, readings: 0, floor: 0 };
-        self.0.get(usize::from(host.0)).map_or(&TRUE, |it| &it[clock as usize])
+        self.hosts.get(usize::from(host.0)).map_or(&TRUE, |it| &it[clock as usize])
     }
 
     fn get_mut(&mut self, host: HostId, clock: Clock) -> &mut HostClock {
         let index = usize::from(host.0);
-        if self.0.len() <= index {
-            self.0.resize_with(index + 1, Default::default);
+        if self.hosts.len() <= index {
+            self.hosts.resize_with(index + 1, Default::default);
         }
-        &mut self.0[index][clock as usize]
+        &mut self.hosts[index][clock as usize]
     }
 }
 
 impl World {
     pub(super) fn true_time(&self, clock: Clock) -> i64 {
-        origin(clock) + self.now
+        self.clocks.origin(clock) + self.now
     }
 
     pub(super) fn node_time(&self, host: HostId, clock: Clock) -> i64 {
@@ -108,7 +117,7 @@ impl World {
     pub(super) fn time_of(&self, host: HostId, Deadline { clock, at }: Deadline) -> Time {
         let skew = self.clocks.get(host, clock).skew.as_ref();
         let true_time = skew.map_or(at, |it| it.host_deadline(at, self.true_time(clock)));
-        true_time.saturating_sub(origin(clock)).max(self.now)
+        true_time.saturating_sub(self.clocks.origin(clock)).max(self.now)
     }
 
     /// Shows the clocks of a host to the thread that runs next.

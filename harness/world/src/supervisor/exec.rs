@@ -11,11 +11,12 @@ use tribunal_tracer::parts::START;
 use super::World;
 use super::call::{Call, Handled, Outcome};
 use super::clock_page::{PAGE, SYSCALL, VDSO};
+use super::instructions::imports_random_device;
 use super::memory::Memory;
 use super::stops::{Stop, result_of, scratch};
-use crate::HostId;
-use crate::sys::cpuid::ARCH_SET_CPUID;
 use crate::sys::tracing;
+use crate::sys::traps::ARCH_SET_CPUID;
+use crate::{GapKind, HostId};
 
 /// Number of programs and libraries that a report lists.
 const PROGRAMS_MAX: usize = 4096;
@@ -61,7 +62,7 @@ impl World {
             Err(Errno::ENOEXEC) => self.fail(format!("{} is a 32-bit program", self.describe(id))),
             Err(errno) => self.fail(format!("cannot give {} a clock: {errno}", self.describe(id))),
         }
-        self.note_program(&format!("/proc/{id}/exe"));
+        self.note_program(call.host, &format!("/proc/{id}/exe"));
         if was_controller && call.host != HostId::CONTROLLER && self.ending.failure.is_none() {
             let delay = self.timing.start_delay(&mut self.scheduler.random);
             self.thread(id).is_ready = false;
@@ -96,9 +97,15 @@ impl World {
         let code = ptrace::read(id, entry)?;
         ptrace::write(id, entry, u16::from_le_bytes(SYSCALL).into())?;
         self.map_clock(id, start)?;
-        // Not every processor can trap `cpuid`. The second run shows whether that mattered.
-        let _ = self.inject(id, start, libc::SYS_arch_prctl, &[ARCH_SET_CPUID, 0]);
-        crate::sys::cpuid::trap();
+        if !self.ending.shows_random_numbers {
+            let trapped = self.inject(id, start, libc::SYS_arch_prctl, &[ARCH_SET_CPUID, 0]);
+            self.ending.shows_random_numbers = trapped.is_err();
+        }
+        if id == self.first && self.has_controller {
+            // It keeps its capabilities, and its children lose them at their `exec`.
+            let clear = [libc::PR_CAP_AMBIENT, libc::PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0];
+            self.inject(id, start, libc::SYS_prctl, &clear.map(|it| it as u64))?;
+        }
         ptrace::write(id, entry, code)?;
         ptrace::setregs(id, start)?;
         self.rewrite_auxiliary_vector(id, start.rsp)
@@ -140,14 +147,20 @@ impl World {
     /// `mmap` of code.
     pub(super) fn map_code(&mut self, call: &Call) -> Handled {
         if call.int(3) & libc::MAP_ANONYMOUS == 0 {
-            self.note_program(&format!("/proc/{}/fd/{}", call.thread, call.int(4)));
+            self.note_program(call.host, &format!("/proc/{}/fd/{}", call.thread, call.int(4)));
         }
         Ok(Outcome::Pass)
     }
 
-    fn note_program(&mut self, link: &str) {
-        if self.ending.programs.len() < PROGRAMS_MAX {
-            self.ending.programs.extend(std::fs::read_link(link));
+    fn note_program(&mut self, host: HostId, link: &str) {
+        let Ok(path) = std::fs::read_link(link) else { return };
+        let is_new =
+            self.ending.programs.len() < PROGRAMS_MAX && self.ending.programs.insert(path.clone());
+        if is_new && self.ending.shows_random_numbers && imports_random_device(link.as_ref()) {
+            let name = path.file_name().unwrap_or_default().display();
+            let what =
+                format!("the processor's random numbers, through std::random_device in {name}");
+            self.gap(host, GapKind::Unrepeatable, what);
         }
     }
 }

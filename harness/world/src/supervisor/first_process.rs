@@ -12,6 +12,7 @@ use nix::unistd::Pid;
 use tribunal_tracer::parts::install_filter;
 
 use super::{Setup, calls};
+use crate::sys::capabilities::{CAP_SYS_ADMIN, CAP_SYS_CHROOT, CAP_SYS_PTRACE, pass_on};
 use crate::sys::tracing;
 
 /// Number of descriptors that a process may open, if the machine allows as many.
@@ -55,6 +56,10 @@ fn execute(setup: &Setup) -> io::Result<std::convert::Infallible> {
         let (_, hard) = getrlimit(resource)?;
         let soft = wanted.min(hard);
         setrlimit(resource, soft, if resource == Resource::RLIMIT_NOFILE { soft } else { hard })?;
+    }
+    if setup.is_controller {
+        // Its children need these to enter the namespaces of their nodes.
+        [CAP_SYS_ADMIN, CAP_SYS_CHROOT, CAP_SYS_PTRACE].into_iter().try_for_each(pass_on)?;
     }
     umask(Mode::from_bits_truncate(0o022));
     SigSet::empty().thread_set_mask()?;

@@ -43,6 +43,8 @@ impl World {
     pub(super) fn set_load(&mut self, is_running: bool) {
         if is_running {
             self.refusals.load_began = Some(self.now);
+            // The nodes have got ready in spite of them.
+            self.delays.clear();
         }
         self.holds.are_on = is_running && !self.holds.waiting.is_empty();
         while let Some((&thread, _)) = self.holds.kept.first_key_value() {

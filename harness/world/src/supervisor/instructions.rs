@@ -1,6 +1,9 @@
 //! Instructions whose results differ between runs. The kernel turns them into SIGSEGV.
 
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
 
 use libc::user_regs_struct as Registers;
 use nix::sys::ptrace;
@@ -12,10 +15,12 @@ use super::clock_page::SPARE_SYSCALL;
 use super::memory::Memory;
 use super::signals::{SignalState, bit};
 use super::stops::scratch;
-use crate::sys::cpuid;
+use crate::sys::traps;
 
 /// Number of answers of `cpuid` that are kept. The instruction is slow in a virtual machine.
 const ANSWERS_MAX: usize = 1024;
+/// Number of bytes at the beginning of a program that are searched for the names of its imports.
+const IMPORTS_END_MAX: u64 = 2 << 20;
 
 /// Processor as programs see it: number 0, without random numbers and transactional memory.
 #[derive(Default)]
@@ -29,7 +34,7 @@ impl Processor {
         if self.0.len() == ANSWERS_MAX {
             self.0.clear();
         }
-        let [a, b, c, d] = *self.0.entry((leaf, part)).or_insert_with(|| cpuid::ask(leaf, part));
+        let [a, b, c, d] = *self.0.entry((leaf, part)).or_insert_with(|| traps::cpuid(leaf, part));
         match (leaf, part) {
             (1, _) => [a, b & 0x00ff_ffff, c & !RDRAND, d],
             (7, 0) => [a, b & !HLE_RTM_RDSEED, c & !WAITPKG_RDPID, d],
@@ -38,6 +43,16 @@ impl Processor {
             _ => [a, b, c, d],
         }
     }
+}
+
+/// Whether a program or library takes `std::random_device` from libstdc++, which uses the processor's
+/// random numbers if `cpuid` shows them.
+pub(super) fn imports_random_device(path: &Path) -> bool {
+    let mut names = Vec::new();
+    let _ = File::open(path).and_then(|it| it.take(IMPORTS_END_MAX).read_to_end(&mut names));
+    let has = |name: &str| memchr::memmem::find(&names, name.as_bytes()).is_some();
+    // Only the library itself has the second.
+    has("_ZNSt13random_device9_M_getvalEv") && !has("_ZNSt13random_device16_M_getval_pretr1Ev")
 }
 
 impl World {

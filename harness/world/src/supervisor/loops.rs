@@ -11,39 +11,26 @@ use nix::unistd::Pid;
 
 use super::World;
 use super::calls::name_of;
-use super::clock_page::SYSCALL;
-use super::memory::Memory;
 use super::proc_files::{Activity, path_at};
-use super::stops::{KERNEL_WAIT_MAX, Stop, next_stop, scratch};
+use super::stops::{KERNEL_WAIT_MAX, Stop, next_stop};
 use super::threads::Absence;
-use super::turn::NO_CALL;
-use crate::GapKind;
 use crate::ids::MILLISECOND;
 use crate::sys::own_signals::{TICK, real_time};
 use crate::sys::tracing;
+use crate::{DelayCause, GapKind};
 
 /// Processor time without a call after which a thread is interrupted wherever it is.
 const COMPUTING_MAX: Duration = Duration::from_secs(5);
-/// Largest number of instructions in a cycle that is recognised.
-const CYCLE_MAX: usize = 300;
-/// Number of times that a cycle must repeat. A counter in memory shows only in the flags.
-const LAPS: usize = 16;
-const ARITHMETIC_FLAGS: u64 = 0x8d5;
-/// Instruction that would show the flag of single steps to the program.
-const PUSHF: u8 = 0x9c;
-
-/// General registers with the flags, floating-point registers, and top of the stack.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct State([u64; 18], ([u32; 64], [u32; 32]), Option<[u64; 64]>);
 
 impl World {
     /// Waits for the thread that runs its own code.
     pub(super) fn await_running(&mut self, id: Pid) -> Stop {
-        let (mut patience, mut began, mut awake_at) = (2 * TICK, None, real_time());
-        let mut used = Duration::ZERO;
-        for look in 0_u64.. {
+        let (mut began, mut awake_at, mut used) = (None, real_time(), None);
+        let has_spun = self.thread(id).has_spun;
+        let mut patience = if has_spun { Duration::ZERO } else { 2 * TICK };
+        for look in u64::from(has_spun).. {
             match next_stop(id, 0) {
-                Some(Stop::Interrupt) if used.is_zero() || !self.takes_processor(id, used) => {
+                Some(Stop::Interrupt) if !used.is_some_and(|it| self.takes_processor(id, it)) => {
                     self.resume_watched(id, 0);
                 }
                 Some(Stop::CallEdge) if self.passes_edge(id) => {}
@@ -56,7 +43,7 @@ impl World {
                 None if look == 0 || self.thread(id).is_controller => {}
                 None => {
                     let Some(activity) = Activity::of(id) else { continue };
-                    used = activity.used - *began.get_or_insert(activity.used);
+                    let spent = activity.used - *began.get_or_insert(activity.used);
                     if !activity.is_asleep {
                         awake_at = real_time();
                     } else if opens_fifo(id) {
@@ -64,8 +51,8 @@ impl World {
                     } else if real_time() > awake_at + KERNEL_WAIT_MAX {
                         return self.fail_in_kernel(id);
                     }
-                    if used >= patience && activity.is_running {
-                        patience *= 2;
+                    if spent >= patience && activity.is_running {
+                        (used, patience) = (Some(spent), (2 * patience).max(TICK));
                         let _ = ptrace::interrupt(id);
                     }
                 }
@@ -76,7 +63,7 @@ impl World {
 
     /// Decides whether the turn of an interrupted thread ends.
     fn takes_processor(&mut self, id: Pid, used: Duration) -> bool {
-        if self.step_to_fixed_place(id).is_some() {
+        if self.begin_spin(id).is_some() {
             return true;
         }
         let thread = self.thread(id);
@@ -89,53 +76,16 @@ impl World {
         is_looping
     }
 
-    /// Steps a spinning thread to the least state of its cycle, which does not depend on the moment
-    /// of the interrupt. `None` if its state does not repeat.
-    fn step_to_fixed_place(&mut self, id: Pid) -> Option<()> {
-        let mut cycle = vec![self.step(id)?];
-        loop {
-            match self.step(id)? {
-                state if state == cycle[0] => break,
-                _ if cycle.len() == CYCLE_MAX => return None,
-                state => cycle.push(state),
-            }
-        }
-        let least = (0..cycle.len()).min_by_key(|it| &cycle[*it])?;
-        let mut expected = cycle.iter().cycle().skip(1).take(LAPS * cycle.len() + least);
-        expected.try_for_each(|state| (self.step(id)? == *state).then_some(()))
-    }
-
-    fn step(&mut self, id: Pid) -> Option<State> {
-        let (before, mut code) = (ptrace::getregs(id).ok()?, [0; 2]);
-        Memory(id).fill(before.rip, &mut code).ok()?;
-        if before.orig_rax != NO_CALL || code == SYSCALL || code[0] == PUSHF {
-            return None;
-        }
-        ptrace::step(id, None).ok()?;
-        // A fault comes again when the thread goes on.
-        (self.await_stop(id) == Stop::Signal(libc::SIGTRAP)).then_some(())?;
-        let it = ptrace::getregs(id).ok()?;
-        let floats = ptrace::getregset::<ptrace::regset::NT_PRFPREG>(id).ok()?;
-        let flags = it.eflags & ARITHMETIC_FLAGS;
-        let registers = [
-            it.rip, it.rax, it.rbx, it.rcx, it.rdx, it.rsi, it.rdi, it.rbp, it.rsp, it.r8, it.r9,
-            it.r10, it.r11, it.r12, it.r13, it.r14, it.r15, flags,
-        ];
-        Some(State(
-            registers,
-            (floats.xmm_space, floats.st_space),
-            Memory(id).words(scratch(&it, 0)).ok(),
-        ))
-    }
-
-    /// Lets an interrupted thread rest, longer each time and for about a second at most.
+    /// Lets an interrupted thread rest, unless it spins. One that computes first gets about the
+    /// speed of a real machine, and later rests for about a second.
     pub(super) fn rest_in_loop(&mut self, id: Pid) {
         let thread = self.thread(id);
-        // One that computes first gets about the speed of a real machine.
-        let doublings = if thread.is_looping { 6 + thread.yields / 16 } else { thread.yields };
-        let rest = MILLISECOND << doublings.min(10);
-        thread.yields = thread.yields.saturating_add(1);
-        self.set_alarm(id, Some(self.now + rest));
+        if thread.spin.is_none() {
+            let rest = MILLISECOND << (6 + thread.pace.yields / 16).min(10);
+            thread.pace.yields = thread.pace.yields.saturating_add(1);
+            self.note_rest(id, rest, DelayCause::Computing);
+            self.set_alarm(id, Some(self.now + rest));
+        }
     }
 
     pub(super) fn fail_in_kernel(&mut self, id: Pid) -> Stop {

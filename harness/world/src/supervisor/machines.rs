@@ -1,14 +1,13 @@
-//! Clock faults and disks of the nodes. `docs/design/virtual-machines.md` has the rules.
+//! Namespaces, clock faults and disks of the nodes. `docs/design/virtual-machines.md` has the rules.
 //!
 //! Each node has the `LocalMachine` of a live run, which follows virtual time here. The supervisor
 //! takes the place of its tracer.
 
 mod daemons;
 mod disk_calls;
-mod kernel_names;
 mod machine_thread;
+mod namespaces;
 mod observations;
-mod shared_memory;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -26,15 +25,15 @@ use tribunal_history::{NodeId, Seed};
 use tribunal_tracer::{Clock, Follower, VirtualTime};
 
 use super::World;
-use super::clocks::origin;
+use super::clocks::Clocks;
 use crate::ids::{SECOND, Time};
 use crate::isolation::folders::bind;
+use crate::isolation::hosts::Spaces;
 use crate::layout::{MACHINES, data_of};
 use crate::{GapKind, HostId, Member};
 use disk_calls::Unfinished;
 use machine_thread::MachineThread;
 use observations::Observer;
-use shared_memory::SharedMemory;
 
 const CLOCKS: [Clock; 2] = [Clock::Wall, Clock::Monotonic];
 /// Interval at which stores to mapped files go to the disks. The kernel would write them after 30
@@ -51,12 +50,13 @@ pub(super) struct Machines {
     last_bytes: BTreeMap<(HostId, HostId), Time>,
     next_write_back: Time,
     daemon_ends: BTreeMap<Member, daemons::DaemonEnd>,
-    names: kernel_names::KernelNames,
+    /// Namespaces of the hosts, in their order.
+    pub(super) spaces: Vec<Spaces>,
 }
 
-impl Default for Machines {
-    fn default() -> Machines {
-        let time = Arc::new(VirtualTime::new(origin));
+impl Machines {
+    pub(super) fn new(spaces: Vec<Spaces>, clocks: &Clocks) -> Machines {
+        let time = Arc::new(VirtualTime::new(|clock| clocks.origin(clock)));
         Machines {
             time,
             by_host: BTreeMap::new(),
@@ -64,12 +64,10 @@ impl Default for Machines {
             last_bytes: BTreeMap::new(),
             next_write_back: 0,
             daemon_ends: BTreeMap::new(),
-            names: kernel_names::KernelNames::default(),
+            spaces,
         }
     }
-}
 
-impl Machines {
     pub(super) fn reseed_disks(&self, seed: Seed) -> io::Result<()> {
         self.by_host.iter().try_for_each(|(host, machine)| {
             let seed = seed.child_at("disk", host.0.into());
@@ -96,7 +94,6 @@ struct Machine {
     unfinished: BTreeMap<Pid, Unfinished>,
     /// Thread that has reached the crash point of a send.
     held_sender: Option<Pid>,
-    shared_memory: SharedMemory,
 }
 
 impl Machine {
@@ -120,7 +117,6 @@ impl Machine {
             is_mounted: false,
             unfinished: BTreeMap::new(),
             held_sender: None,
-            shared_memory: SharedMemory::default(),
         })
     }
 
@@ -156,6 +152,7 @@ impl World {
 
     pub(super) fn open_machines(&mut self, nodes: u16, options: &str) -> io::Result<()> {
         let options = MachineOptions::from_text(options).ok_or(io::ErrorKind::InvalidInput)?;
+        crate::sys::traps::remove();
         for node in NodeId::all(nodes) {
             let machine = Machine::open(options.clone(), node, Arc::clone(&self.machines.time))?;
             self.machines.by_host.insert(HostId(node.0), machine);
@@ -172,6 +169,7 @@ impl World {
         let (machine, data) = (self.machine(node)?, data_of(node));
         // A start that was given up has left its mount.
         if !machine.is_mounted {
+            crate::sys::traps::remove();
             tribunal_disk::mount(&machine.folder, &data).map_err(io::Error::other)?;
             machine.is_mounted = true;
         }
@@ -182,8 +180,7 @@ impl World {
         let host = HostId(node.0);
         self.update_machine(host);
         if matches!(order, Order::Settle(true)) {
-            self.reboot(host);
-            self.machine(node)?.shared_memory.remove_all();
+            self.reboot(host)?;
         }
         let machine = self.machine(node)?;
         if matches!(order, Order::Settle(_)) {

@@ -8,6 +8,7 @@ use std::time::Duration;
 use nix::unistd::Pid;
 
 use super::memory::Memory;
+use crate::layout::split_temporary;
 
 /// Text of a file with lines such as `PPid: 7`; empty if its thread has ended.
 pub(super) struct Fields(String);
@@ -23,6 +24,11 @@ impl Fields {
     pub(super) fn number(&self, name: &str, radix: u32) -> Option<u64> {
         let (_, rest) = self.0.split_once(name)?;
         u64::from_str_radix(rest.split_whitespace().next()?, radix).ok()
+    }
+
+    /// Rest of the line after a name.
+    pub(super) fn text(&self, name: &str) -> Option<&str> {
+        Some(self.0.split_once(name)?.1.lines().next()?.trim())
     }
 
     pub(super) fn process(&self, name: &str) -> Option<Pid> {
@@ -58,6 +64,11 @@ pub(super) fn path_at(id: Pid, folder: i32, text_at: u64) -> nix::Result<PathBuf
     let path = if text_at == 0 { PathBuf::new() } else { Memory(id).path(text_at)? };
     if let Some(descriptor) = own_descriptor(&path) {
         return Ok(PathBuf::from(format!("/proc/{id}/fd")).join(descriptor));
+    }
+    if split_temporary(&path).is_some() {
+        return Ok(
+            Path::new(&format!("/proc/{id}/root")).join(path.iter().skip(1).collect::<PathBuf>())
+        );
     }
     let base = PathBuf::from(match folder {
         libc::AT_FDCWD => format!("/proc/{id}/cwd"),

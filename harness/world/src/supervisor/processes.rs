@@ -31,6 +31,8 @@ pub(super) struct Process {
     pub(super) is_stopped: bool,
     /// Virtual time that its ended threads have used.
     pub(super) busy: Time,
+    /// Number of its calls that have stopped.
+    pub(super) calls: u64,
     pub(super) started: Time,
     /// Timers of `setitimer` by kind.
     pub(super) interval_timers: [Option<TimerId>; 3],
@@ -73,11 +75,6 @@ impl World {
         self.processes.iter().filter(|(_, it)| owns(it.member)).map(|(id, _)| *id).collect()
     }
 
-    /// Gives a host a new boot id.
-    pub(super) fn reboot(&mut self, host: HostId) {
-        self.census(host).boots += 1;
-    }
-
     fn add_process(&mut self, id: Pid, member: Member) -> Result<&mut Process, Errno> {
         self.census(member.host).started += 1;
         let host = self.seed.child_at("host", member.host.0.into());
@@ -90,6 +87,7 @@ impl World {
             is_paused: false,
             is_stopped: false,
             busy: 0,
+            calls: 0,
             started: self.now,
             interval_timers: [None; 3],
             posix_timers: BTreeMap::new(),
@@ -131,6 +129,9 @@ impl World {
         thread.absence = is_vfork.then_some(super::threads::Absence::Vfork);
         let chosen = thread.next_child.take();
         let Process { member, fault_handler, may_lack_fault_handler, .. } = *self.process(parent);
+        if let Some(chosen) = chosen.filter(|it| it.host != member.host) {
+            self.enter_host(id, chosen.host)?;
+        }
         let child = self.add_process(id, chosen.unwrap_or(member))?;
         (child.creator, child.holds_creator) = (Some(creator), is_vfork);
         (child.fault_handler, child.may_lack_fault_handler) =
@@ -206,7 +207,9 @@ impl World {
 
     /// Reaps all threads of a process, and returns its raw status.
     fn end_process(&mut self, id: Pid) -> i32 {
-        let parent = Fields::read(id, "status").process("\nPPid:");
+        let fields = Fields::read(id, "status");
+        let parent = fields.process("\nPPid:");
+        self.note_usage(id, fields.text("Name:").unwrap_or("a program"));
         let threads = self.process(id).threads.clone();
         // A core dump waits for all threads, and the main thread is reported last.
         threads.iter().for_each(|it| tracing::resume(*it, 0));

@@ -11,7 +11,7 @@ use super::World;
 use super::call::Call;
 use super::holds::Holds;
 use crate::ids::Origin;
-use crate::layout::OWN_FOLDERS;
+use crate::layout::{COMMON_FOLDER, TEMPORARY_FOLDERS};
 use crate::protocol::Request;
 use crate::{Gap, GapKind, HostId};
 
@@ -84,7 +84,7 @@ impl World {
     /// Our limit must not count against a node. The controller kills the rest of a node that has
     /// ended by itself, so this follows every end.
     fn note_full_folders(&mut self, host: HostId) {
-        for (folder, _) in OWN_FOLDERS {
+        for folder in [COMMON_FOLDER].into_iter().chain(TEMPORARY_FOLDERS) {
             let Ok(space) = statvfs(folder) else { continue };
             if space.blocks_free() < space.blocks() / FULL_BELOW_ONE_IN || space.files_free() == 0 {
                 let size = (space.blocks() * space.fragment_size()) >> 20;

@@ -18,6 +18,8 @@ const NAMED_THREADS_MAX: usize = 8;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Sleeper {
     Timer(TimerId),
+    /// Signal of a timer, which had to wait for another of its number.
+    Signal(TimerId),
     Thread(Pid),
     Hold(Pid),
 }
@@ -31,6 +33,8 @@ pub(super) struct Scheduler {
     ready: Vec<Pid>,
     /// Threads that wait in the kernel for the other end of a FIFO.
     pub(super) in_kernel: Vec<Pid>,
+    /// Threads that wait in a loop for a change of their memory.
+    pub(super) spinners: BTreeSet<Pid>,
     /// Whether the running thread loses the processor after its current call.
     pub(super) ends_turn: bool,
     /// Time for which it then stands still, if any.
@@ -39,8 +43,17 @@ pub(super) struct Scheduler {
 
 impl Scheduler {
     pub(super) fn new(seed: Seed) -> Scheduler {
-        let (agenda, urgent, ready, in_kernel, ends_turn) = Default::default();
-        Scheduler { random: seed.random(), agenda, urgent, ready, in_kernel, ends_turn, rest: None }
+        let (agenda, urgent, ready, in_kernel, spinners, ends_turn, rest) = Default::default();
+        Scheduler {
+            random: seed.random(),
+            agenda,
+            urgent,
+            ready,
+            in_kernel,
+            spinners,
+            ends_turn,
+            rest,
+        }
     }
 
     fn choose(&mut self) -> Option<Pid> {
@@ -101,6 +114,7 @@ impl World {
             self.scheduler.agenda.pop_first();
             match sleeper {
                 Sleeper::Timer(timer) => self.expire(timer),
+                Sleeper::Signal(timer) => self.send_waiting_signal(timer),
                 Sleeper::Hold(thread) => self.end_hold(thread),
                 Sleeper::Thread(thread) => {
                     self.thread(thread).alarm = None;
@@ -173,7 +187,11 @@ impl World {
 
     fn describe_waits(&self) -> String {
         let waits = self.threads.iter().take(NAMED_THREADS_MAX).map(|(id, thread)| {
-            format!("{} waits in {}", self.describe(*id), name_of(thread.registers.orig_rax as i64))
+            let place = match thread.spin {
+                Some(_) => "a loop".to_owned(),
+                None => name_of(thread.registers.orig_rax as i64),
+            };
+            format!("{} waits in {place}", self.describe(*id))
         });
         waits.collect::<Vec<_>>().join(", ")
     }

@@ -5,6 +5,8 @@ use nix::unistd::Pid;
 
 use super::World;
 use super::call::Call;
+use super::pace::Pace;
+use super::spins::Spin;
 use super::waiting::Wait;
 use crate::ids::{HostId, Member, Time};
 
@@ -30,10 +32,11 @@ pub(super) struct Thread {
     pub(super) alarm: Option<Time>,
     /// Whether a signal may be pending. Asking the kernel is slow.
     pub(super) may_have_signal: bool,
-    /// Number of calls since it last waited.
-    pub(super) streak: u32,
-    /// Number of times in a row that it has only waited for other threads.
-    pub(super) yields: u32,
+    pub(super) pace: Pace,
+    /// Loop in which it waits for a change of its memory.
+    pub(super) spin: Option<Spin>,
+    /// Whether it has ever spun. The supervisor then looks sooner.
+    pub(super) has_spun: bool,
     /// Whether it was ever interrupted at an arbitrary place. Patience then gains nothing.
     pub(super) is_looping: bool,
     /// Time for which it stands still when it loses the processor.
@@ -87,8 +90,9 @@ impl World {
             absence: None,
             alarm: None,
             may_have_signal: false,
-            streak: 0,
-            yields: 0,
+            pace: Pace::default(),
+            spin: None,
+            has_spun: false,
             is_looping: false,
             stall: self.timing.stall(&mut owner.random),
             busy: 0,

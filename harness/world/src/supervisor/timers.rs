@@ -10,7 +10,13 @@ use super::clocks::Deadline;
 use super::files::FileId;
 use super::scheduler::Sleeper;
 use super::signals::bit;
-use crate::ids::{HostId, Time};
+use crate::ids::{HostId, MILLISECOND, Time};
+use crate::sys::tracing;
+
+/// First of the signals that the kernel queues as often as they are sent.
+const FIRST_REAL_TIME: i32 = 32;
+/// Time between two tries to send one of the others.
+const SIGNAL_RETRY: Time = 2 * MILLISECOND;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct TimerId(u64);
@@ -36,6 +42,8 @@ pub(super) struct Timer {
     pub(super) expirations: u64,
     /// Whether the wall clock has jumped, if the program wants to know.
     pub(super) saw_jump: Option<bool>,
+    /// Whether its signal waits until another of that number has been taken.
+    signal_waits: bool,
 }
 
 #[derive(Default)]
@@ -52,8 +60,9 @@ impl World {
     pub(super) fn add_timer(&mut self, host: HostId, clock: Clock, target: Target) -> TimerId {
         self.timers.created += 1;
         let id = TimerId(self.timers.created);
-        let (next, period, alarm, expirations, saw_jump) = Default::default();
-        let timer = Timer { host, clock, target, next, period, alarm, expirations, saw_jump };
+        let (next, period, alarm, expirations, saw_jump, signal_waits) = Default::default();
+        let timer =
+            Timer { host, clock, target, next, period, alarm, expirations, saw_jump, signal_waits };
         self.timers.all.insert(id, timer);
         id
     }
@@ -66,6 +75,7 @@ impl World {
     pub(super) fn set_timer(&mut self, id: TimerId, next: Option<Deadline>, period: Time) {
         let timer = self.timer(id);
         (timer.next, timer.period, timer.expirations) = (next, period, 0);
+        timer.signal_waits = false;
         self.plan_timer(id, 0);
     }
 
@@ -98,17 +108,41 @@ impl World {
         match target {
             Target::Nobody => {}
             Target::File(file) => self.notify(file, libc::POLLIN),
-            Target::Signal { process, thread, signal, info } => {
-                let receiver = thread.unwrap_or(process);
-                let is_pending = info.is_some()
-                    && self.threads.contains_key(&receiver)
-                    && self.signals_of(receiver).pending & bit(signal) != 0
-                    && self.timer(id).expirations > count as u64;
-                if self.threads.contains_key(&receiver) && !is_pending {
-                    self.timer(id).expirations = count as u64;
-                    self.send_signal_with(process, thread, signal, info);
-                }
+            Target::Signal { .. } => self.signal_expiry(id, count as u64),
+        }
+    }
+
+    /// Sends the signal for `count` expirations, unless the timer's last one is still on its way.
+    fn signal_expiry(&mut self, id: TimerId, count: u64) {
+        let Timer { target, signal_waits, .. } = *self.timer(id);
+        let Target::Signal { process, thread, signal, info } = target else { return };
+        let receiver = thread.unwrap_or(process);
+        if signal_waits || !self.threads.contains_key(&receiver) {
+            return;
+        }
+        if let Some([_, code, number, _]) = info
+            && self.signals_of(receiver).pending & bit(signal) != 0
+        {
+            let mut queue = tracing::queued_signals(receiver, thread.is_none());
+            if queue.any(|it| {
+                it[..3].iter().map(|it| *it as u32).eq([signal as u32, code as u32, number as u32])
+            }) {
+                return;
+            } else if signal < FIRST_REAL_TIME {
+                // The kernel queues such a signal twice only for its own timers.
+                self.timer(id).signal_waits = true;
+                self.scheduler.agenda.insert((self.now + SIGNAL_RETRY, Sleeper::Signal(id)));
+                return;
             }
+        }
+        self.timer(id).expirations = count;
+        self.send_signal_with(process, thread, signal, info);
+    }
+
+    pub(super) fn send_waiting_signal(&mut self, id: TimerId) {
+        let Some(timer) = self.timers.all.get_mut(&id) else { return };
+        if std::mem::take(&mut timer.signal_waits) {
+            self.signal_expiry(id, 1);
         }
     }
 

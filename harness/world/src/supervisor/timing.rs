@@ -8,6 +8,8 @@ use crate::ids::{MICROSECOND, MILLISECOND, Time};
 
 /// Time that a reading of a clock takes.
 pub(super) const READING_COST: Time = 100;
+/// Least time that a system call takes.
+pub(super) const WORKING_CALL: Time = 2 * MICROSECOND;
 
 pub(super) struct Timing {
     /// Time that a system call takes, with the computing before it.
@@ -29,7 +31,7 @@ impl Timing {
         let draw =
             |name, least: Time, doublings| least << seed.child(name).random().between(0, doublings);
         Timing {
-            call: draw("call", 2 * MICROSECOND, 4),
+            call: draw("call", WORKING_CALL, 4),
             slack: draw("slack", 125 * MICROSECOND, 3),
             sync: draw("sync", 250 * MICROSECOND, 3),
             start: draw("start", 25 * MILLISECOND, 4),

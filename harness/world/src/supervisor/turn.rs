@@ -10,20 +10,27 @@ use super::call::{Call, Outcome};
 use super::memory::Memory;
 use super::stops::Stop;
 use super::timing::READING_COST;
-use crate::ids::{MICROSECOND, MILLISECOND, Time};
+use crate::sys::traps;
 use crate::trace::{Entry, mix};
 
 /// Result with which the kernel asks itself to restart an interrupted call.
 const ERESTARTSYS: i64 = -512;
 /// Number of a call that the kernel skips.
 pub(super) const NO_CALL: u64 = u64::MAX;
-/// Number of calls without a wait after which a thread rests between its turns. Otherwise a
-/// thread that polls would need minutes for each virtual second.
-const STREAK: u32 = 5_000;
-const REST_MAX: Time = 16 * MILLISECOND;
 
 impl World {
     pub(super) fn take_turn(&mut self, id: Pid) {
+        if self.thread(id).spin.is_some() && self.still_spins(id) {
+            return;
+        }
+        let is_controller = self.thread(id).is_controller;
+        self.run_calls(id);
+        if !is_controller {
+            self.wake_spinners();
+        }
+    }
+
+    fn run_calls(&mut self, id: Pid) {
         let mut signal = 0;
         (self.scheduler.ends_turn, self.scheduler.rest) = (false, None);
         while self.ending.failure.is_none() {
@@ -57,6 +64,7 @@ impl World {
         let thread = self.thread(id);
         let (host, cost) = (thread.host, if thread.is_controller { 0 } else { READING_COST });
         self.show_clocks(host, cost);
+        traps::renew();
         self.resume_watched(id, signal);
         let stop = self.await_running(id);
         self.note_touch();
@@ -81,33 +89,16 @@ impl World {
             memory: Memory(id),
         });
         if orig_rax as i64 != libc::SYS_sched_yield {
-            thread.yields = 0;
+            thread.pace.yields = 0;
         }
+        let process = thread.process;
+        self.process(process).calls += 1;
         self.charge(id)
     }
 
     /// Lets the time of a call pass, and perhaps ends the turn.
     fn charge(&mut self, id: Pid) -> ControlFlow<()> {
-        let cost = self.timing.call;
-        let thread = self.thread(id);
-        thread.streak = thread.streak.saturating_add(1);
-        let (streak, stall) = (thread.streak, thread.stall);
-        let rest = if thread.is_controller {
-            if !streak.is_multiple_of(STREAK) {
-                return Continue(());
-            }
-            MILLISECOND
-        } else {
-            thread.busy += cost;
-            self.now += cost;
-            if !self.scheduler.random.chance(1, self.timing.turn) {
-                return Continue(());
-            }
-            match streak / STREAK {
-                0 => stall,
-                level => ((16 * MICROSECOND) << level.min(16)).min(REST_MAX),
-            }
-        };
+        let Some(rest) = self.charge_call(id) else { return Continue(()) };
         if rest == 0 {
             self.wake(id);
         } else {
@@ -124,12 +115,17 @@ impl World {
         if self.hold_before(call) {
             return Break(());
         }
+        if call.is_first {
+            self.use_names(call);
+        }
         let mut handled = self.handle(call);
         if handled == Ok(Outcome::Replaced) || !self.threads.contains_key(&id) {
             return Break(());
         }
         self.keep_refusal(call.process);
-        if handled == Ok(Outcome::Pass) && self.thread(id).has_executed {
+        let thread = self.thread(id);
+        let needs_result = !thread.is_controller && thread.pace.needs_result(call);
+        if handled == Ok(Outcome::Pass) && (thread.has_executed || needs_result) {
             handled = self.execute(call, call.number, &call.args).map(Outcome::Return);
         }
         let result = match self.hold_after(call, handled) {
@@ -170,6 +166,7 @@ impl World {
         self.end_wait(call.thread);
         let thread = self.thread(call.thread);
         thread.call = None;
+        thread.pace.note_result(call, result);
         if !thread.is_controller {
             let place = mix(thread.registers.rip, thread.registers.rsp) as u32;
             let (time, data) = (self.now, self.trace.take_data());

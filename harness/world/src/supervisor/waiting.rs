@@ -13,6 +13,7 @@ use crate::ids::{MICROSECOND, MILLISECOND, Time};
 /// State of a call between the runs of its handler.
 #[derive(Default)]
 pub(super) struct Wait {
+    pub(super) began: Option<Time>,
     pub(super) deadline: Option<Deadline>,
     delay_end: Option<Time>,
     /// Time of the next try of a call that no event announces.
@@ -118,7 +119,9 @@ impl World {
     pub(super) fn begin_wait(&mut self, call: &Call) {
         let (now, slack) = (self.now, self.timing.slack);
         let thread = self.thread(call.thread);
-        (thread.call, thread.streak) = (Some(Call { is_first: false, ..*call }), 0);
+        thread.call = Some(Call { is_first: false, ..*call });
+        thread.pace.wait(call);
+        thread.wait.began.get_or_insert(now);
         let slack = if thread.is_controller { 0 } else { slack };
         let Wait { deadline, delay_end, retry, .. } = thread.wait;
         let timeout = deadline.map(|it| self.time_of(call.host, it).saturating_add(slack));

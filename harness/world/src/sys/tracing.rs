@@ -74,6 +74,19 @@ pub(crate) fn swap_signal_mask(thread: Pid, mask: u64) -> u64 {
     old
 }
 
+/// First words of the `siginfo_t` of each signal that awaits a stopped thread, or its process.
+pub(crate) fn queued_signals(thread: Pid, of_process: bool) -> impl Iterator<Item = [u64; 4]> {
+    const PEEK: c_long = 0x4209;
+    (0..).map_while(move |index: u64| {
+        // The second word holds the flags and the number of signals to copy.
+        let (request, mut info) = ([index, 1 << 32 | u64::from(of_process)], [0_u64; 16]);
+        let (thread, to) = (c_long::from(thread.as_raw()), info.as_mut_ptr());
+        // SAFETY: the kernel writes one `siginfo_t`, which is as large as `info`.
+        let count = unsafe { syscall(libc::SYS_ptrace, PEEK, thread, request.as_ptr(), to) };
+        info.first_chunk().copied().filter(|_| count == 1)
+    })
+}
+
 /// Sends a signal to a process or one of its threads, with the first words of its `siginfo_t`.
 pub(crate) fn signal(process: Pid, thread: Option<Pid>, signal: i32, info: Option<[u64; 4]>) {
     let mut whole = [0_u64; 16];

@@ -275,3 +275,46 @@ def every_copy_of_the_auxiliary_vector_names_one_vdso() -> object:
         vectors.append(room.raw)
     named_ones = [dict(struct.iter_unpack("QQ", vector))[vdso_entry] for vector in vectors]
     return [address == LIBC.getauxval(vdso_entry) for address in named_ones]
+
+
+@case
+def two_timers_with_one_signal_both_fire() -> object:
+    results = []
+    for number in (signal.SIGRTMIN, signal.SIGUSR2):
+        signal.pthread_sigmask(signal.SIG_BLOCK, [number])
+        timers = [ctypes.c_void_p(), ctypes.c_void_p()]
+        for value, timer in enumerate(timers):
+            LIBC.timer_create(time.CLOCK_MONOTONIC, struct.pack("qii48x", value, number, 0), ctypes.byref(timer))
+            LIBC.timer_settime(timer, 0, struct.pack("4q", 0, 10**7, 0, 10**7), None)
+        time.sleep(0.1)
+        info, values = ctypes.create_string_buffer(128), set()
+        for _ in range(6):
+            LIBC.sigwaitinfo(signal_set(number), info)
+            values.add(info.raw[24])
+            time.sleep(0.03)
+        results.append(sorted(values))
+        for timer in timers:
+            LIBC.timer_delete(timer)
+    return results
+
+
+@case
+def a_released_semaphore_goes_to_the_process_that_waits() -> object:
+    down, zero, up = (struct.pack("3h", 0, change, 0) for change in (-1, 0, 1))
+    results = []
+    for first, then, wanted in ((up, down, down), (down, up, zero)):
+        semaphore = LIBC.semget(0, 1, 0o600)
+        if wanted == zero:
+            LIBC.semop(semaphore, up, 1)
+
+        def cycle(semaphore: int = semaphore, first: bytes = first, then: bytes = then) -> None:
+            while True:
+                time.sleep(0.2)
+                LIBC.semop(semaphore, first, 1)
+                LIBC.semop(semaphore, then, 1)
+
+        pid = child(cycle)
+        results.append(named(LIBC.semtimedop(semaphore, wanted, 1, struct.pack("2q", 5, 0))))
+        os.kill(pid, signal.SIGKILL)
+        results.append((status(pid), LIBC.semctl(semaphore, 0, 0)))
+    return results

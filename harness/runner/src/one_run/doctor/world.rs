@@ -4,7 +4,7 @@ use tribunal_history::{GateKind, Trial};
 
 use super::{Judged, Row};
 
-pub(super) fn rows(trial: &Trial) -> [Row; 2] {
+pub(super) fn rows(trial: &Trial) -> [Row; 3] {
     let row = |name, result, found: &str| {
         let remedy = "see `tribunal help virtual`, or use --cluster namespace";
         let remedy = if result == Judged::Ok { "" } else { remedy };
@@ -19,8 +19,10 @@ pub(super) fn rows(trial: &Trial) -> [Row; 2] {
         Some(false) => Judged::Wrong,
         None => Judged::Unknown,
     };
+    let usage = trial.health_row(GateKind::ProcessorUse).map_or("not measured", |it| &it.figure);
     [
         row("runs in virtual time", if is_inexact { Judged::Unknown } else { Judged::Ok }, gaps),
         row("repeats exactly", repeats, repeated.map_or("not tried", |it| &it.figure)),
+        row("real processor time", Judged::Ok, usage),
     ]
 }

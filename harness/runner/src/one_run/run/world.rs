@@ -10,11 +10,13 @@ mod fingerprint;
 mod gaps;
 mod holds;
 mod inputs;
+mod named_files;
 mod outside;
 mod second_run;
 mod sights;
 mod stopped_run;
 mod surroundings;
+mod usage;
 
 pub use controller::{CONTROLLER_COMMAND, run_controller};
 pub(super) use exact::begin_as_stored;

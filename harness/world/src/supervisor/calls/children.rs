@@ -29,11 +29,7 @@ impl World {
         let flags = if call.number == libc::SYS_clone { call.int(0) } else { 0 };
         let is_thread = flags & libc::CLONE_THREAD != 0;
         if flags & REFUSED_FLAGS != 0 || is_thread != (flags & libc::CLONE_FILES != 0) {
-            self.note_refusal(
-                call.host,
-                Refusal::Final,
-                format!("clone with the flags {flags:#x}"),
-            );
+            self.note_refusal(call.host, Refusal::Final, super::gap_names::clone(flags));
             return Err(Errno::EPERM);
         }
         let (count, most, things) = if is_thread {

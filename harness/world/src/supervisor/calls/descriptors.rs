@@ -43,6 +43,7 @@ impl World {
             libc::F_SETFL if call.int(2) & libc::O_ASYNC != 0 => {
                 self.gap(call.host, GapKind::Inexact, "O_ASYNC, whose signals end no wait");
             }
+            libc::F_SETFL => return self.ask_for_direct_io(call).unwrap_or(Ok(Outcome::Pass)),
             _ => {}
         }
         Ok(Outcome::Pass)
@@ -58,11 +59,7 @@ impl World {
             }
             libc::AF_UNIX | libc::AF_NETLINK => Ok(Outcome::Pass),
             family => {
-                self.note_refusal(
-                    call.host,
-                    Refusal::Final,
-                    format!("a socket of family {family}"),
-                );
+                self.note_refusal(call.host, Refusal::Final, super::gap_names::family(family));
                 Err(Errno::EAFNOSUPPORT)
             }
         }
@@ -73,7 +70,7 @@ impl World {
         if let Some(socket) = self.socket_of(call, call.int(0)) {
             return self.socket_call(call, socket);
         }
-        self.note_socket_name(call);
+        self.use_socket_name(call);
         let events = match call.number {
             libc::SYS_accept | libc::SYS_accept4 => Some(libc::POLLIN),
             libc::SYS_sendfile => Some(libc::POLLOUT),

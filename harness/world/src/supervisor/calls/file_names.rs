@@ -66,6 +66,9 @@ impl World {
             }
             self.file_status.touch = Some(Touch { host: call.host, path, effects });
         }
+        if let Some(handled) = self.ask_for_direct_io(call) {
+            return handled;
+        }
         match call.number {
             libc::SYS_rename | libc::SYS_renameat | libc::SYS_renameat2 => self.change_file(call),
             libc::SYS_open

@@ -14,18 +14,15 @@ use nix::time::ClockId;
 use tribunal_tracer::Clock;
 
 use super::file_names::Touch;
-use crate::ids::{HostId, MILLISECOND, SECOND, Time};
+use crate::ids::{HostId, SECOND, Time};
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, DONE, Handled, Outcome};
-use crate::supervisor::clocks::origin;
 use crate::supervisor::proc_files::path_at;
 
 /// Number of entries in each table, after which it begins again.
 const ENTRIES_MAX: usize = 1 << 16;
 /// Longest real time between the creation of the world's files and its beginning.
 const SET_UP: Time = 600 * SECOND;
-/// Time by which the kernel's stamps lag behind its clock.
-const STAMP_LAG: Time = 10 * MILLISECOND;
 /// Size that every file system seems to have. Half of it is free.
 const DISK_BYTES: u64 = 64 << 30;
 
@@ -54,8 +51,9 @@ struct Status {
     modified: Stamp,
 }
 
-fn real_time() -> Result<i64, Errno> {
-    Ok(ClockId::CLOCK_REALTIME.now()?.num_nanoseconds())
+/// Real time by the clock with which the kernel stamps files. It needs no `rdtsc`.
+pub(in crate::supervisor) fn real_time() -> Result<i64, Errno> {
+    Ok(ClockId::CLOCK_REALTIME_COARSE.now()?.num_nanoseconds())
 }
 
 fn stamp(time: i64) -> Stamp {
@@ -78,7 +76,7 @@ impl FileStatus {
         })
     }
 
-    pub(super) fn is_own(&self, device: u64) -> bool {
+    pub(in crate::supervisor) fn is_own(&self, device: u64) -> bool {
         self.own_devices.contains(&device)
     }
 
@@ -163,7 +161,7 @@ impl World {
         let (now, files) = (self.node_time(call.host, Clock::Wall), &mut self.file_status);
         let is_own = files.own_devices.contains(&status.device);
         let is_kernel = files.kernel_devices.contains(&status.device);
-        let earliest = files.began - if is_own { SET_UP } else { STAMP_LAG };
+        let earliest = files.began - if is_own { SET_UP } else { 0 };
         let real = stamp(earliest)..stamp(real_time()? + SECOND);
         if is_own && real.contains(&status.modified) {
             let time = files.writes.remove(&(status.device, status.inode)).unwrap_or(now);
@@ -185,7 +183,7 @@ impl World {
             }
             status.modified = stamp(time);
         } else if is_kernel || real.contains(&status.modified) {
-            status.modified = stamp(origin(Clock::Wall));
+            status.modified = stamp(self.clocks.origin(Clock::Wall));
         }
         if !is_own || real.contains(&status.accessed) {
             status.accessed = status.modified;

@@ -1,6 +1,8 @@
 //! Locks of files, and System V semaphores and queues. The kernel keeps them, and a waiting thread
 //! tries its call again and again without waiting.
 
+use std::collections::BTreeSet;
+
 use nix::errno::Errno;
 
 use crate::supervisor::World;
@@ -29,6 +31,34 @@ impl World {
     }
 
     pub(super) fn use_ipc(&mut self, call: &Call) -> Handled {
+        let handled = self.try_ipc(call);
+        if let Ok(Outcome::Return(_)) = handled {
+            self.serve_ipc_waiters(call);
+        }
+        handled
+    }
+
+    /// Lets those who wait for the object of a call try next, oldest first. Linux completes their
+    /// calls within the one that makes them possible.
+    fn serve_ipc_waiters(&mut self, call: &Call) {
+        let object = |it: &Call| match it.number {
+            libc::SYS_semop | libc::SYS_semtimedop => Some((it.host, libc::SYS_semget, it.int(0))),
+            libc::SYS_msgsnd | libc::SYS_msgrcv => Some((it.host, libc::SYS_msgget, it.int(0))),
+            _ => None,
+        };
+        let others = self.threads.iter().filter(|(id, thread)| {
+            **id != call.thread && thread.call.is_some_and(|it| object(&it) == object(call))
+        });
+        let waiters: BTreeSet<_> =
+            others.filter_map(|(id, it)| Some((it.wait.began?, *id))).collect();
+        for (_, id) in waiters {
+            self.thread(id).is_ready = true;
+            self.scheduler.urgent.push_back(id);
+            self.scheduler.ends_turn = true;
+        }
+    }
+
+    fn try_ipc(&mut self, call: &Call) -> Handled {
         let flags = match call.number {
             libc::SYS_msgsnd => 3,
             libc::SYS_msgrcv => 4,

@@ -12,7 +12,6 @@ use super::time::CLOCK_TICK;
 use crate::ids::SECOND;
 use crate::supervisor::World;
 use crate::supervisor::call::Call;
-use crate::supervisor::clocks::origin;
 
 /// Number of bytes that are read of a real file.
 const TEXT_MAX: u64 = 1 << 20;
@@ -30,7 +29,8 @@ impl World {
             return device_file(name, path);
         }
         let uptime = self.node_time(call.host, Clock::Monotonic) / SECOND;
-        let booted = (origin(Clock::Wall) - origin(Clock::Monotonic)) / SECOND;
+        let booted =
+            (self.clocks.origin(Clock::Wall) - self.clocks.origin(Clock::Monotonic)) / SECOND;
         Some(match path.strip_prefix("/proc/")? {
             "stat" => {
                 let times = format!("1 0 1 {uptime}00 0 0 0 0 0 0");
@@ -75,7 +75,8 @@ impl World {
         // In truth each is stopped by the supervisor.
         let state = process
             .map(|it| if it.is_paused || it.is_stopped { "T (stopped)" } else { "S (sleeping)" });
-        let started = (origin(Clock::Monotonic) + process.map_or(0, |it| it.started)) / CLOCK_TICK;
+        let started = (self.clocks.origin(Clock::Monotonic) + process.map_or(0, |it| it.started))
+            / CLOCK_TICK;
         let (mapped, resident) = PAGES;
         Some(match name {
             "stat" => {

@@ -12,6 +12,7 @@ use std::net::SocketAddr;
 
 use nix::errno::Errno;
 
+use super::{gap_names, name_of};
 use crate::ending::GapKind;
 use crate::network::{Protocol, SocketId};
 use crate::supervisor::World;
@@ -33,7 +34,7 @@ impl World {
             (libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Protocol::Udp,
             (..=-1 | TYPE_COUNT.., _) | (_, ..=-1) => return Err(Errno::EINVAL),
             (kind, protocol) => {
-                let what = format!("an Internet socket of type {kind} and protocol {protocol}");
+                let what = gap_names::protocol(kind, protocol);
                 // Go asks for Multipath TCP whenever it listens.
                 let is_routine = protocol == libc::IPPROTO_MPTCP;
                 let refusal = if is_routine { Refusal::Routine } else { Refusal::Final };
@@ -74,7 +75,7 @@ impl World {
             libc::SYS_getsockopt => self.get_socket_option(call, id),
             libc::SYS_setsockopt => self.set_socket_option(call, id),
             libc::SYS_ioctl => self.socket_ioctl(call, id),
-            number => Err(self.lack_on_socket(call, &format!("system call {number}"))),
+            number => Err(self.lack_on_socket(call, &name_of(number))),
         }
     }
 

@@ -94,17 +94,18 @@ pub(super) const TABLE: &[(i64, &str, Treatment)] = table! {
     Emulated(World::use_file) => SYS_open SYS_openat SYS_openat2 SYS_creat SYS_unlink SYS_unlinkat
         SYS_rename SYS_renameat SYS_renameat2 SYS_mkdir SYS_mkdirat SYS_rmdir SYS_link SYS_linkat
         SYS_symlink SYS_symlinkat SYS_truncate SYS_ftruncate SYS_fallocate SYS_fadvise64 SYS_utime
-        SYS_utimes SYS_futimesat SYS_utimensat SYS_access SYS_faccessat SYS_faccessat2;
+        SYS_utimes SYS_futimesat SYS_utimensat SYS_access SYS_faccessat SYS_faccessat2
+        SYS_chdir;
+    Emulated(World::set_attribute) => SYS_setxattr SYS_lsetxattr SYS_fsetxattr;
     Emulated(World::read_link) => SYS_readlink SYS_readlinkat;
     Emulated(World::stat) => SYS_stat SYS_lstat SYS_fstat SYS_newfstatat;
     Emulated(World::statx) => SYS_statx;
     Emulated(World::statfs) => SYS_statfs SYS_fstatfs;
     Emulated(World::flock) => SYS_flock;
     Passed => SYS_lseek SYS_readahead SYS_copy_file_range SYS_getdents SYS_getdents64 SYS_getcwd
-        SYS_chdir SYS_fchdir SYS_mknod SYS_mknodat SYS_chmod SYS_fchmodat SYS_fchmodat2
-        SYS_chown SYS_fchown SYS_lchown SYS_fchownat SYS_umask SYS_setxattr SYS_lsetxattr
-        SYS_fsetxattr SYS_getxattr SYS_lgetxattr SYS_fgetxattr SYS_listxattr SYS_llistxattr
-        SYS_flistxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr;
+        SYS_fchdir SYS_mknod SYS_mknodat SYS_chmod SYS_fchmodat SYS_fchmodat2 SYS_chown SYS_fchown
+        SYS_lchown SYS_fchownat SYS_umask SYS_getxattr SYS_lgetxattr SYS_fgetxattr SYS_listxattr
+        SYS_llistxattr SYS_flistxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr;
 
     // Memory.
     EmulatedIf(IS_MODE_OF_SDK, World::set_mode_of_sdk) => SYS_fchmod;
@@ -113,8 +114,7 @@ pub(super) const TABLE: &[(i64, &str, Treatment)] = table! {
     Passed => SYS_mprotect SYS_munmap SYS_brk SYS_mremap SYS_mincore SYS_madvise SYS_mlock
         SYS_mlock2 SYS_munlock SYS_mlockall SYS_munlockall SYS_mseal SYS_remap_file_pages
         SYS_pkey_mprotect SYS_pkey_alloc SYS_pkey_free SYS_process_vm_readv SYS_process_vm_writev
-        SYS_shmat SYS_shmctl SYS_shmdt SYS_semctl SYS_msgctl;
-    Emulated(World::get_by_key) => SYS_shmget SYS_semget SYS_msgget;
+        SYS_shmget SYS_shmat SYS_shmctl SYS_shmdt SYS_semget SYS_semctl SYS_msgget SYS_msgctl;
     Hidden(ENOSYS) => SYS_mbind SYS_set_mempolicy SYS_get_mempolicy SYS_set_mempolicy_home_node
         SYS_migrate_pages SYS_move_pages SYS_process_madvise;
     Refused(ENOSYS) => SYS_userfaultfd SYS_memfd_secret SYS_process_mrelease SYS_mq_open

@@ -4,9 +4,11 @@ use nix::errno::Errno;
 use nix::unistd::Pid;
 use tribunal_tracer::Clock;
 
+use crate::DelayCause;
 use crate::ids::{MICROSECOND, MILLISECOND, SECOND, Time};
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, DONE, Handled, Outcome};
+use crate::supervisor::clock_page::{PAGE, VDSO};
 use crate::supervisor::clocks::{Deadline, clock_of};
 use crate::supervisor::memory::time_words;
 use crate::supervisor::waiting::OnSignal;
@@ -48,8 +50,12 @@ impl World {
     /// Sleeps for a time that grows to a millisecond while the thread does nothing else.
     pub(super) fn sched_yield(&mut self, call: &Call) -> Handled {
         let thread = self.thread(call.thread);
-        thread.yields = thread.yields.saturating_add(call.is_first.into());
-        let span = MICROSECOND << thread.yields.min(10);
+        thread.pace.yields = thread.pace.yields.saturating_add(call.is_first.into());
+        let span = MICROSECOND << thread.pace.yields.min(10);
+        // The vDSO yields after many readings, for which a real machine needs about as long.
+        if call.is_first && !(VDSO..VDSO + PAGE).contains(&thread.registers.rip) {
+            self.note_rest(call.thread, span, DelayCause::Yielding);
+        }
         if self.delay(call, span) { Ok(Outcome::Wait) } else { DONE }
     }
 

@@ -6,7 +6,7 @@ use nix::errno::Errno;
 use super::reads::{buffers_of, flags_of};
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, Handled, Outcome};
-use crate::supervisor::files::{FileId, Kind};
+use crate::supervisor::files::Kind;
 use crate::supervisor::waiting::OnSignal;
 
 impl World {
@@ -14,7 +14,7 @@ impl World {
         let file = self.file_of(call, call.int(0))?;
         match self.file(file).kind {
             Kind::Socket(socket) => self.socket_call(call, socket),
-            Kind::Stream { is_socket } => self.write_stream(call, file, is_socket),
+            Kind::Stream { is_socket } => self.write_stream(call, is_socket),
             _ => self.write_at(call),
         }
     }
@@ -31,8 +31,10 @@ impl World {
         self.change_file(call)
     }
 
-    fn write_stream(&mut self, call: &Call, file: FileId, is_socket: bool) -> Handled {
-        self.note_socket_name(call);
+    fn write_stream(&mut self, call: &Call, is_socket: bool) -> Handled {
+        // This may replace the file.
+        self.use_socket_name(call);
+        let file = self.file_of(call, call.int(0))?;
         // A SIGPIPE stays pending if it is blocked.
         let is_broken = |events: i16| events & (libc::POLLERR | libc::POLLHUP) != 0;
         let may_wait = flags_of(call).unwrap_or(0) & libc::MSG_DONTWAIT == 0

@@ -118,21 +118,14 @@ impl World {
         }
         self.with_machine(call, |world, machine| {
             let execute = &mut || world.execute(call, call.number, &call.args);
-            let result = machine.follower.follow((call.thread, call.number, call.args), execute)?;
-            if opened_path(call).is_some()
-                && let Some(inode) = machine.shared_memory.note_file(call.thread, result)
-                && world.machines.by_host.values().any(|it| it.shared_memory.has_file(inode))
-            {
-                world.shared_gap(call.host, "a file of another node in /dev/shm");
-            }
-            Ok(Outcome::Return(result))
+            let followed = machine.follower.follow((call.thread, call.number, call.args), execute);
+            followed.map(Outcome::Return)
         })
     }
 
     fn must_watch(&mut self, call: &Call) -> bool {
         let machine = self.machines.by_host.get_mut(&call.host);
         let Some(machine) = machine.filter(|it| it.is_mounted) else { return false };
-        machine.shared_memory.note_process(call.process);
         machine.follower.needs(call.number, call.args)
             && self.process(call.process).member.program != COMMAND
     }

@@ -28,6 +28,7 @@ const STOPPING_MAX: Duration = Duration::from_secs(30);
 impl World {
     /// Reports to the outside, and waits for the keeper to kill the world.
     pub(super) fn stand_still(&mut self, watch: &mut Watch, call: Option<&Call>) -> ! {
+        crate::sys::traps::remove();
         // A tick would interrupt the reads from a disk.
         let _ = SigSet::all().thread_block();
         let copy_errors = watch.copy_folder.as_ref().map(|folder| {

@@ -13,25 +13,41 @@ const REPORTING_TIME: Nanos = Nanos::from_secs(1);
 
 pub(super) fn note(gaps: &[Gap], folder: &RunFolder, output: &mut RunOutput) {
     let gaps = &[gaps, &before_fatal_lines(gaps, folder)].concat();
-    let inexact = listed(gaps, GapKind::Inexact, "may differ from Linux");
+    let leftovers = listed(gaps, GapKind::Leftover, "left by an earlier run with this seed");
+    let remedy = match leftovers {
+        Some(_) => "remove these files, and keep the nodes' files in {data}",
+        None => "try the plan in real time, with `tribunal replay --cluster namespace`",
+    };
+    let inexact = joined([leftovers, listed(gaps, GapKind::Inexact, "may differ from Linux")]);
     let kinds = [
         inexact.clone(),
+        listed(gaps, GapKind::Shared, "shared by nodes"),
         listed(gaps, GapKind::Unrepeatable, "may not repeat"),
         listed(gaps, GapKind::Refused, "refused"),
     ];
-    if let Some(all) = kinds.into_iter().flatten().reduce(|all, next| all + "; " + &next) {
+    if let Some(all) = joined(kinds) {
         output.health.push(GateKind::WorldGaps.row(all));
     }
     if let Some(figure) = inexact {
-        let remedy = "try the plan in real time, with `tribunal replay --cluster namespace`";
         output.health.push(GateKind::CallsFollowed.check(false, figure, remedy));
         let inexact = gaps.iter().filter(|gap| gap.kind == GapKind::Inexact);
         let excuses = inexact
             .flat_map(|gap| [for_hangs(gap, output), for_crashes(gap, output), for_commands(gap)]);
+        let excuses = excuses.chain(gaps.iter().map(for_leftover));
         // Without the file, the row alone casts doubt on every violation.
         let noted = folder.note_inexact_calls(excuses.flatten().collect());
         output.harness_errors.extend(noted.err().map(|it| it.to_string()));
     }
+}
+
+fn joined(texts: impl IntoIterator<Item = Option<String>>) -> Option<String> {
+    texts.into_iter().flatten().reduce(|all, next| all + "; " + &next)
+}
+
+/// Excuse for all that a program does after it has read the data of another run.
+fn for_leftover(gap: &Gap) -> Option<Excuse> {
+    let excuse = || Excuse::lasting(ExcuseCause::Gap, gap.first, ViolationClass::ALL);
+    (gap.kind == GapKind::Leftover).then(excuse)
 }
 
 /// Gaps for the refusals after which a node soon logged a fatal line. The world sees only the end

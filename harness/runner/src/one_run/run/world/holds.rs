@@ -1,8 +1,8 @@
-//! Branches and holds in the report, and the holds that count as pauses.
+//! Branches, holds and delays in the report, and those that count as pauses.
 
 use tribunal_engine::{RunFolder, RunOutput};
 use tribunal_history::{GateKind, Hold, Nanos, WorldTiming};
-use tribunal_world::HeldThread;
+use tribunal_world::{Delay, DelayCause, Ending, HeldThread};
 
 /// Largest number of branches, and of holds, that the report names.
 const NAMED_MAX: usize = 6;
@@ -12,7 +12,7 @@ const SUM_MAX: Nanos = Nanos::from_millis(100);
 
 pub(super) fn note(
     timing: &WorldTiming,
-    held: &[HeldThread],
+    Ending { holds: held, delays, .. }: &Ending,
     folder: &RunFolder,
     output: &mut RunOutput,
 ) {
@@ -20,22 +20,34 @@ pub(super) fn note(
         let texts = timing.branches.iter().map(|it| format!("seed {} from {}", it.seed, it.at));
         output.facts.push(("branches".into(), listed(texts)));
     }
-    if timing.holds.is_empty() {
+    if timing.holds.is_empty() && delays.is_empty() {
         return;
     }
     let texts = held.iter().map(|HeldThread { node, thread, call, side, began, lasted }| {
         let began = began.as_secs_f64();
         format!("thread {thread} of {node} for {lasted} {side} {call} at {began:.6} s")
     });
-    output.health.push(GateKind::Holds.row(match held {
+    let texts = Vec::from_iter(delays.iter().map(delay_text).chain(texts));
+    output.health.push(GateKind::Holds.row(match texts[..] {
         [] => "none, because no hold met its call during the load".to_owned(),
-        _ => listed(texts),
+        _ => listed(texts.into_iter()),
     }));
+    let mut pauses = pauses(held);
+    pauses.extend(delays.iter().map(|it| (it.began, it.lasted)));
     // Without the file a hold could accuse the system, so the run then gets no verdict.
-    if let Err(error) = folder.note_holds(&pauses(held)) {
+    if let Err(error) = folder.note_holds(&pauses) {
         output.harness_errors.push(error.to_string());
         output.cut_short = true;
     }
+}
+
+fn delay_text(Delay { thread, program, cause, began, lasted }: &Delay) -> String {
+    let behaviour = match cause {
+        DelayCause::Polling => "polled",
+        DelayCause::Yielding => "only yielded",
+        DelayCause::Computing => "computed without a system call",
+    };
+    format!("thread {thread} of {program} for {lasted} from {began}, because it {behaviour}")
 }
 
 fn listed(texts: impl ExactSizeIterator<Item = String>) -> String {

@@ -31,6 +31,9 @@ pub(super) struct Inputs {
     /// Limits that the memory of the first run's machine gave.
     history_bytes_max: Option<u64>,
     check_bytes_max: Option<u64>,
+    /// Date of the world, unless it is the usual one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) date: Option<u32>,
 }
 
 impl Inputs {
@@ -49,6 +52,7 @@ impl Inputs {
             keeps_timeline: prepared.fitting.timeline.is_some(),
             history_bytes_max,
             check_bytes_max,
+            date: super::named_files::date(prepared),
         }
     }
 

@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 use tribunal_cluster::ClusterError;
 use tribunal_engine::{RunFolder, RunOutput, log_excerpts};
 use tribunal_history::{Digest, Nanos, with_thousands};
-use tribunal_systems::{maelstrom_command, maelstrom_words};
 use tribunal_world::{Ending, Interrupter, Looking, RunningWorld, WorldOptions};
 
 use super::controller::{
@@ -20,7 +19,7 @@ use super::controller::{
 };
 use super::fingerprint::Fingerprint;
 use super::inputs::Inputs;
-use super::{TRACE_FILE, gaps, holds, sights};
+use super::{TRACE_FILE, gaps, holds, named_files, sights, usage};
 use crate::observer::interrupts::InterruptCounter;
 use crate::observer::{Activity, BatchPosition};
 use crate::one_run::plan::PreparedTest;
@@ -36,6 +35,8 @@ const INTERRUPT_INTERVAL: Duration = Duration::from_millis(50);
 const WIND_DOWN_MAX: Duration = Duration::from_secs(60);
 /// Number of bytes that are kept of the controller's standard error.
 const ERROR_BYTES_MAX: u64 = 2_000;
+/// Addition to a divergence, on a machine that cannot trap `cpuid`.
+const SHOWN_RANDOM_NUMBERS: &str = "; this processor cannot hide its random numbers from programs";
 
 #[derive(Clone, Copy)]
 pub(super) enum Purpose<'a> {
@@ -91,10 +92,13 @@ impl Launch<'_> {
         gaps::note(&ending.gaps, self.folder, &mut output);
         output.add_bypasses(&Vec::from_iter(ending.bypasses.iter().cloned()));
         output.facts.extend(facts(&ending));
-        holds::note(&prepared.test().timing, &ending.holds, self.folder, &mut output);
+        holds::note(&prepared.test().timing, &ending, self.folder, &mut output);
+        output.health.push(usage::row(&ending));
         output.timings.push(("real time of the world".into(), began.elapsed().into()));
         let fingerprint = is_complete.then(|| Fingerprint::of(&ending, self.folder, &program));
-        Ok(Ended { output, fingerprint, divergence: ending.divergence.map(|it| it.to_string()) })
+        let cause = if ending.shows_random_numbers { SHOWN_RANDOM_NUMBERS } else { "" };
+        let divergence = ending.divergence.map(|it| format!("{it}{cause}"));
+        Ok(Ended { output, fingerprint, divergence })
     }
 
     /// Runs the world until it stops or ends, calls `then`, and kills it.
@@ -127,10 +131,6 @@ impl Launch<'_> {
         Ok((RunningWorld::start(&program, &self.options(), pipes)?, program))
     }
 
-    fn system(&self) -> Option<String> {
-        self.prepared.settings.iter().find(|it| it.name == "system").map(|it| it.value.clone())
-    }
-
     fn options(&self) -> WorldOptions {
         let plan = &self.prepared.plan;
         let mut options = WorldOptions::new(plan.seed, vec![CONTROLLER_COMMAND.into()]);
@@ -140,7 +140,9 @@ impl Launch<'_> {
             options.env.extend(std::env::var_os(&name).map(|value| (name.into(), value)));
         }
         options.run_folder = Some(self.folder.path().to_path_buf());
-        options.kept = self.needed_paths();
+        options.kept = named_files::needed_paths(self.prepared);
+        options.named_entries = named_files::temporary_entries(self.prepared);
+        options.date = self.inputs.date.unwrap_or(options.date);
         let load = plan.time_limit.to_duration();
         let recovery = self.inputs.patience.limit(plan).to_duration();
         options.time_limit = 4 * (load + recovery) + EXTRA_VIRTUAL_TIME;
@@ -160,23 +162,6 @@ impl Launch<'_> {
         options
     }
 
-    /// Paths that the test names. The world's own temporary folders must not hide them.
-    fn needed_paths(&self) -> Vec<PathBuf> {
-        let (plan, system) = (&self.prepared.plan, self.system().unwrap_or_default());
-        let mut words = match maelstrom_command(&system) {
-            Some(command) => maelstrom_words(command, "".as_ref()),
-            None => vec![system],
-        };
-        words.extend(plan.options.values().cloned());
-        words.extend(self.prepared.system.folder().iter().flat_map(|it| it.command_words()));
-        if let Some(programs) = self.prepared.system.programs() {
-            words.extend(programs.used_programs(plan));
-            words.extend(programs.options().iter().map(|(_, default)| default.clone()));
-        }
-        let paths = words.into_iter().filter(|word| word.contains('/')).map(PathBuf::from);
-        paths.flat_map(|path| path.canonicalize().into_iter().chain([path])).collect()
-    }
-
     /// Gives the controller its order, and reads its output until the world ends.
     fn follow(&self, world: &mut RunningWorld, counter: &InterruptCounter) -> (LastReport, String) {
         let pipes = world.stdin.take().zip(world.stdout.take()).zip(world.stderr.take());
@@ -188,7 +173,10 @@ impl Launch<'_> {
             scope.spawn(move || pass_interrupts(counter, &interrupter, is_first, &ended));
             let errors = scope.spawn(move || beginning_of(errors));
             // A controller that takes no order also gives no result.
-            let _ = send(&mut input, &Order { system: self.system(), inputs: self.inputs.clone() });
+            let _ = send(
+                &mut input,
+                &Order { system: named_files::system(self.prepared), inputs: self.inputs.clone() },
+            );
             drop(input);
             (self.read_reports(output), errors.join().unwrap_or_default())
         })

@@ -35,7 +35,7 @@ impl World {
             SIOCATMARK => Ok(0),
             DEVICE_FIRST..=DEVICE_LAST => return self.device_ioctl(call),
             request @ (FIOASYNC | SOCKET_FIRST..DEVICE_FIRST) => {
-                Err(self.lack_on_socket(call, &format!("ioctl {request:#x}")))
+                Err(self.lack_on_socket(call, super::gap_names::ioctl(request)))
             }
             _ => Err(Errno::ENOTTY),
         }?;

@@ -5,10 +5,11 @@ use std::net::IpAddr;
 
 use libc::{cmsghdr, mmsghdr, msghdr};
 use nix::errno::Errno;
+use tribunal_namespace::isolating::ETHERNET;
 
 use super::address::{self, RawAddress};
 use super::field;
-use crate::network::{Datagram, Name, Socket};
+use crate::network::{Datagram, Name, Socket, is_loopback};
 use crate::supervisor::call::Call;
 use crate::supervisor::calls::reads::{buffers_of, flags_of};
 use crate::supervisor::memory::Buffers;
@@ -20,8 +21,8 @@ const CONTROL_MAX: usize = 128 << 10;
 const CONTROL_HEADER: usize = size_of::<cmsghdr>();
 const INFO_V4: Name = (libc::SOL_IP, libc::IP_PKTINFO);
 const INFO_V6: Name = (libc::SOL_IPV6, libc::IPV6_PKTINFO);
-/// Index of the loopback device, the only one that a program sees.
-const DEVICE: [u8; 4] = 1_i32.to_ne_bytes();
+/// Index of the loopback device.
+const LOOPBACK: u32 = 1;
 
 pub(super) struct Message {
     pub(super) buffers: Buffers,
@@ -158,13 +159,14 @@ impl Message {
 /// Control messages with a datagram's destination, as far as the socket has asked for them.
 fn packet_info(socket: &Socket, to: IpAddr) -> Vec<(Name, Vec<u8>)> {
     let mut messages = Vec::new();
+    let device = if is_loopback(to) { LOOPBACK } else { ETHERNET }.to_ne_bytes();
     if socket.options.is_on((libc::SOL_IPV6, libc::IPV6_RECVPKTINFO)) {
-        messages.push((INFO_V6, [&address::as_v6(to).octets()[..], &DEVICE].concat()));
+        messages.push((INFO_V6, [&address::as_v6(to).octets()[..], &device].concat()));
     }
     if let IpAddr::V4(to) = to
         && socket.options.is_on(INFO_V4)
     {
-        messages.push((INFO_V4, [DEVICE, to.octets(), to.octets()].concat()));
+        messages.push((INFO_V4, [device, to.octets(), to.octets()].concat()));
     }
     messages
 }

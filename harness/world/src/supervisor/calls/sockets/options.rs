@@ -94,7 +94,7 @@ impl World {
     }
 
     fn lack_option(&mut self, call: &Call, name: Name) -> Errno {
-        let what = format!("socket option {} of level {}", name.1, name.0);
+        let what = super::gap_names::option(name);
         match name {
             ROUTINE => self.note_refusal(call.host, Refusal::Routine, what),
             _ if OPTIONAL.contains(&name) => self.note_refusal(call.host, Refusal::Final, what),

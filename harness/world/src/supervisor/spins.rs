@@ -1,0 +1,137 @@
+//! Threads that wait in a loop without calls, until another thread changes their memory.
+//!
+//! Such a thread sleeps. Soon after others have run, the supervisor steps it through one lap. If it
+//! leaves the cycle there, it runs on.
+
+use nix::sys::ptrace;
+use nix::unistd::Pid;
+
+use super::World;
+use super::clock_page::SYSCALL;
+use super::memory::Memory;
+use super::stops::{Stop, scratch};
+use super::turn::NO_CALL;
+use crate::ids::{MICROSECOND, Time};
+
+/// Largest number of instructions in a cycle that is recognised.
+const CYCLE_MAX: usize = 300;
+/// Number of times that a cycle must repeat. A counter in memory shows only in the flags.
+const LAPS: usize = 16;
+const ARITHMETIC_FLAGS: u64 = 0x8d5;
+/// Instruction that would show the flag of single steps to the program.
+const PUSHF: u8 = 0x9c;
+/// Time from another thread's turn to the next lap, and further time for each of its instructions.
+/// They bound the real time of the steps, and are at most 8 ms together.
+const LAP_DELAY: (Time, Time) = (250 * MICROSECOND, 25 * MICROSECOND);
+
+/// General registers with the flags, floating-point registers, and top of the stack.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct State([u64; 18], ([u32; 64], [u32; 32]), Option<[u64; 64]>);
+
+/// Cycle of a spinning thread.
+pub(super) struct Spin {
+    /// States after each step. The thread stands at the last.
+    cycle: Vec<State>,
+    /// Number of laps that it still gets although nothing else runs.
+    free_laps: usize,
+}
+
+impl World {
+    /// Steps a spinning thread to the least state of its cycle, which does not depend on the moment
+    /// of the interrupt. `None` if its state does not repeat.
+    pub(super) fn begin_spin(&mut self, id: Pid) -> Option<()> {
+        let mut cycle = vec![self.step(id)?];
+        loop {
+            match self.step(id)? {
+                state if state == cycle[0] => break,
+                _ if cycle.len() == CYCLE_MAX => return None,
+                state => cycle.push(state),
+            }
+        }
+        let least = (0..cycle.len()).min_by_key(|it| &cycle[*it])?;
+        self.follow(id, cycle.iter().cycle().skip(1).take(LAPS * cycle.len() + least))?;
+        cycle.rotate_left(least + 1);
+        let thread = self.thread(id);
+        (thread.spin, thread.has_spun) = (Some(Spin { cycle, free_laps: 0 }), true);
+        self.scheduler.spinners.insert(id);
+        Some(())
+    }
+
+    /// Gives a spinning thread a lap, unless a signal awaits it. False if it must run now.
+    pub(super) fn still_spins(&mut self, id: Pid) -> bool {
+        let Some(mut spin) = self.thread(id).spin.take() else { return false };
+        let signals = self.signals_of(id);
+        // One step more, because it may hold a lock in a part of its cycle.
+        let lap = spin.cycle.iter().chain(spin.cycle.first());
+        if signals.pending & !signals.blocked != 0 || self.follow(id, lap).is_none() {
+            self.scheduler.spinners.remove(&id);
+            self.set_alarm(id, None);
+            return false;
+        }
+        spin.cycle.rotate_left(1);
+        let has_more = spin.free_laps > 0;
+        spin.free_laps = spin.free_laps.saturating_sub(1);
+        self.thread(id).spin = Some(spin);
+        if has_more {
+            self.plan_lap(id);
+        }
+        true
+    }
+
+    /// Plans a lap for each spinning thread, after a turn that may have changed its memory.
+    #[inline]
+    pub(super) fn wake_spinners(&mut self) {
+        if self.scheduler.spinners.is_empty() {
+            return;
+        }
+        self.scheduler
+            .spinners
+            .retain(|id| self.threads.get(id).is_some_and(|it| it.spin.is_some()));
+        let spinners = self.scheduler.spinners.clone();
+        for id in &spinners {
+            // Another spinner may wait for the lock that this one holds.
+            let host = self.threads[id].host;
+            let has_company = spinners.iter().any(|it| it != id && self.threads[it].host == host);
+            if let Some(spin) = self.thread(*id).spin.as_mut().filter(|_| has_company) {
+                spin.free_laps = spin.cycle.len();
+            }
+            self.plan_lap(*id);
+        }
+    }
+
+    fn plan_lap(&mut self, id: Pid) {
+        let thread = self.thread(id);
+        if let (Some(spin), None) = (&thread.spin, thread.alarm) {
+            let delay = LAP_DELAY.0 + LAP_DELAY.1 * spin.cycle.len() as Time;
+            self.set_alarm(id, Some(self.now + delay));
+        }
+    }
+
+    /// Steps a thread as long as it passes through these states.
+    fn follow<'a>(&mut self, id: Pid, mut states: impl Iterator<Item = &'a State>) -> Option<()> {
+        states.try_for_each(|state| (self.step(id)? == *state).then_some(()))
+    }
+
+    fn step(&mut self, id: Pid) -> Option<State> {
+        let (before, mut code) = (ptrace::getregs(id).ok()?, [0; 2]);
+        Memory(id).fill(before.rip, &mut code).ok()?;
+        if before.orig_rax != NO_CALL || code == SYSCALL || code[0] == PUSHF {
+            return None;
+        }
+        ptrace::step(id, None).ok()?;
+        // A fault comes again when the thread goes on.
+        (self.await_stop(id) == Stop::Signal(libc::SIGTRAP)).then_some(())?;
+        let it = ptrace::getregs(id).ok()?;
+        let floats = ptrace::getregset::<ptrace::regset::NT_PRFPREG>(id).ok()?;
+        let flags = it.eflags & ARITHMETIC_FLAGS;
+        let registers = [
+            it.rip, it.rax, it.rbx, it.rcx, it.rdx, it.rsi, it.rdi, it.rbp, it.rsp, it.r8, it.r9,
+            it.r10, it.r11, it.r12, it.r13, it.r14, it.r15, flags,
+        ];
+        Some(State(
+            registers,
+            (floats.xmm_space, floats.st_space),
+            Memory(id).words(scratch(&it, 0)).ok(),
+        ))
+    }
+}
