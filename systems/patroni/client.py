@@ -27,9 +27,21 @@ class Connection(Tcp):
     def __init__(self, node: Node, to_router: bytes = b"") -> None:
         """Connects through the router of a node, which gets `to_router` first."""
         super().__init__(node)
+        # A large answer has thousands of small messages.
+        self.answers = self.socket.makefile("rb")
         names = b"user\0postgres\0database\0postgres\0\0"
         self.send(to_router + struct.pack(">ii", len(names) + 8, 3 << 16) + names)
         self.rows()
+
+    def receive(self, length: int) -> bytes:
+        data = self.answers.read(length)
+        if len(data) < length:
+            raise ConnectionError("the server closed the connection")
+        return data
+
+    def close(self) -> None:
+        self.answers.close()
+        super().close()
 
     def query(self, statement: str) -> list[int]:
         """Executes a statement, and returns the numbers in its rows."""

@@ -137,4 +137,7 @@ pub enum GapKind {
     /// A program has read a file that an earlier run left under the same `{run}`. That could
     /// explain any violation.
     Leftover,
+    /// A program has read a certificate that is valid today, but not at the world's date. That too
+    /// could explain any violation.
+    Expired,
 }

@@ -10,6 +10,7 @@
 // Other processors can only refuse a world.
 #![cfg_attr(not(target_arch = "x86_64"), allow(dead_code))]
 
+mod certificates;
 mod controller;
 mod ending;
 mod ids;
@@ -27,6 +28,7 @@ mod supervisor;
 mod sys;
 mod trace;
 
+pub use certificates::{read_certificates, validities};
 pub use controller::{VirtualHost, VirtualOptions, set_load, virtual_cluster};
 pub use ending::{Delay, DelayCause, Ending, Gap, GapKind, HeldThread, ProcessorUse};
 pub use ids::{HostId, Member};

@@ -25,6 +25,7 @@ mod processes;
 mod refusals;
 mod requests;
 mod scheduler;
+pub(crate) mod shortcuts;
 mod signals;
 mod spins;
 mod stops;
@@ -112,6 +113,7 @@ pub(crate) struct World {
     machines: machines::Machines,
     names: names::Names,
     processor: instructions::Processor,
+    shortcuts: shortcuts::Shortcuts,
     delays: pace::Delays,
     usage: usage::Usage,
     trace: Trace,
@@ -151,6 +153,7 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
         machines: machines::Machines::new(setup.hosts, &clocks),
         clocks,
         names,
+        shortcuts: shortcuts::Shortcuts::default(),
         delays: pace::Delays::default(),
         usage: usage::Usage::default(),
         processor: instructions::Processor::default(),

@@ -1,5 +1,5 @@
 //! All unsafe code of the crate: the kernel calls that `nix` lacks or marks as unsafe, and the
-//! bytes of the clock's code. Nothing here decides anything.
+//! bytes of the code that programs execute. Nothing here decides anything.
 
 pub(crate) mod capabilities;
 #[cfg(target_arch = "x86_64")]
@@ -7,6 +7,8 @@ pub(crate) mod descriptors;
 pub(crate) mod inheritance;
 #[cfg(target_arch = "x86_64")]
 pub(crate) mod own_signals;
+#[cfg(target_arch = "x86_64")]
+pub(crate) mod shortcut;
 pub(crate) mod terminal;
 #[cfg(target_arch = "x86_64")]
 pub(crate) mod tracing;

@@ -141,6 +141,22 @@ fn every_kind_of_sync_reaches_the_disk() {
 }
 
 #[test]
+fn a_sync_may_miss_a_write_during_it() {
+    let Some(tribunal) = store_with_disks().filter(|_| has_program("python3")) else { return };
+    let steps = "import os, threading, time
+files = [os.open(f'late-{it}', os.O_CREAT | os.O_WRONLY) for it in range(12)]; os.sync()
+for file in files:
+    syncer = threading.Thread(target=os.fsync, args=[file]); syncer.start()
+    for _ in range(5): os.sched_yield()
+    syncer.is_alive() and os.write(file, b'x'); syncer.join()";
+    tribunal.file("steps.py", steps);
+    let system = after("mkdir once && python3 -S {here}/steps.py; true");
+    run(&tribunal, &system, &[fault("power", "power")], "").exits(0);
+    // The evidence names unsynced changes.
+    assert_evidence(&tribunal, &["late-"]);
+}
+
+#[test]
 fn a_node_gets_the_errors_of_its_disk() {
     let Some(tribunal) = store_with_disks() else { return };
     let faults = [

@@ -1,8 +1,7 @@
 //! Devices, temporary folders, sockets and dates of the nodes in a virtual world.
 
-use std::fs::{self, File};
+use std::fs;
 use std::process::Command;
-use std::time::{Duration, UNIX_EPOCH};
 
 use crate::support::{Ended, Tribunal, has_program};
 use crate::virtual_world::has_worlds;
@@ -68,11 +67,12 @@ impl Nodes {
 #[test]
 fn a_node_has_a_device_with_its_address_alone() {
     let script = "print(sorted(it[1] for it in socket.if_nameindex()), \
-                  os.popen('ip -4 -br address show eth0').read().split()[2:], \
+                  os.popen('ip -4 -br address show eth0').read().split()[1:], \
                   socket.getaddrinfo('n1', 1, socket.AF_INET, flags=socket.AI_ADDRCONFIG)[0][4][0])";
     let Some(nodes) = Nodes::new(script, "").filter(|_| has_program("ip")) else { return };
     nodes.run("--seed 1 --verify").exits(0);
-    let expected = [11, 12].map(|it| format!("['eth0', 'lo'] ['127.255.0.{it}/24'] 127.255.0.11"));
+    let expected =
+        [11, 12].map(|it| format!("['eth0', 'lo'] ['UP', '127.255.0.{it}/24'] 127.255.0.11"));
     assert_eq!(nodes.printed(), expected);
 }
 
@@ -155,18 +155,41 @@ if is_used: print('done'); time.sleep(2.5 if node == 'n1' else 99); os.abort()";
         .prints("left by an earlier run with this seed");
 }
 
+/// Bytes that give a certificate a life from 2020 to 2029.
+const VALIDITY: &str = "\x30\x1e\x17\x0d200304050000Z\x17\x0d291231000000Z";
+
 #[test]
 fn the_date_follows_a_certificate_also_in_a_replay() {
-    let Some(nodes) = Nodes::new("print(time.strftime('%F'))", "") else { return };
+    let Some(nodes) = Nodes::new("print(time.strftime('%F %H'))", "") else { return };
     nodes.run("--seed 1").exits(0);
-    assert_eq!(nodes.printed()[0], "2030-01-01");
-    let path = nodes.0.file("ca.pem", "");
-    let certificate = File::options().write(true).open(&path).unwrap();
-    certificate.set_modified(UNIX_EPOCH + Duration::from_secs(1_700_000_000)).unwrap();
+    assert_eq!(nodes.printed()[0], "2030-01-01 00");
+    let path = nodes.0.file(".ca.der", VALIDITY);
     nodes.run("--seed 1").exits(0);
-    assert_eq!(nodes.printed()[0], "2023-11-15");
-    certificate.set_modified(UNIX_EPOCH + Duration::from_secs(1_710_000_000)).unwrap();
+    assert_eq!(nodes.printed()[0], "2020-03-04 06");
+    fs::remove_file(&path).unwrap();
     nodes.0.call(&["replay", "--system", path.parent().unwrap().to_str().unwrap()]).exits(0);
+}
+
+#[test]
+fn a_certificate_that_expires_only_in_the_world_is_named() {
+    let script = format!("open('ca.der', 'w').write({VALIDITY:?}); open('ca.der')");
+    let script = script.replace("\\u{1e}", "\\x1e").replace("\\u{17}", "\\x17");
+    let Some(nodes) = Nodes::new(&script, "") else { return };
+    nodes
+        .run("--seed 1")
+        .prints("not valid at the world's date: /run/tribunal/nodes/n1/data/ca.der");
+}
+
+#[test]
+fn a_lent_folder_behaves_like_one_of_its_own() {
+    let script = "
+if node == 'n1': os.mkdir('/tmp/spool'); os.chdir('/tmp/spool'); open('/tmp/dump-n1', 'w'); time.sleep(3)
+else: open('/tmp/new', 'w'); os.rename('/tmp/new', '/tmp/spool/mail'); os.chdir('/tmp/spool')
+print(os.getcwd(), os.listdir(), os.path.islink('/tmp/spool'))";
+    let client = "assert 'dump-n1' in os.listdir(tempfile.gettempdir())";
+    let Some(nodes) = Nodes::new(script, client) else { return };
+    nodes.run("--seed 1 --verify").exits(0);
+    assert_eq!(nodes.printed(), ["/tmp/spool ['mail'] False"; 2]);
 }
 
 #[test]

@@ -20,6 +20,29 @@ print(time.monotonic() - began)";
 }
 
 #[test]
+fn most_reads_of_a_file_do_not_stop() {
+    let code = "import os\nfile = os.memfd_create('log'); os.ftruncate(file, 20_000)\nwhile os.pread(file, 1, 0) and os.read(file, 1): pass";
+    let Some((_, ending)) = python(code) else { return };
+    let stops: u64 = ending.usage.iter().map(|it| it.calls).sum();
+    // Another C library may have instructions that no patch knows.
+    let is_known = python("import os; print(os.confstr('CS_GNU_LIBC_VERSION'))")
+        .is_some_and(|it| it.0.as_str() < "glibc 2.41");
+    assert!(!is_known || stops < ending.calls * 3 / 4, "{stops} of {}", ending.calls);
+}
+
+#[test]
+fn a_waiter_gets_a_lock_that_is_free_for_a_moment() {
+    let code = "import fcntl, os, time
+open('/tmp/lock', 'w'); is_child = os.fork() == 0; file = open('/tmp/lock'); began = time.monotonic()
+for _ in range(2000 if is_child else 50):
+    fcntl.flock(file, fcntl.LOCK_EX); is_child and time.sleep(0.005)
+    fcntl.flock(file, fcntl.LOCK_UN); time.sleep(0.0002)
+is_child or print(time.monotonic() - began)";
+    let Some((output, _)) = python(code) else { return };
+    assert!(output.trim().parse::<f64>().unwrap() < 1.0, "{output}");
+}
+
+#[test]
 fn questions_about_many_files_are_work() {
     let code = "import os\nfor number in range(30_000): os.access(f'/none/{number}', os.R_OK)";
     let Some((_, ending)) = python(code) else { return };

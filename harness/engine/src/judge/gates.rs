@@ -63,8 +63,11 @@ pub(super) fn judged_claim_gate(
 pub(super) fn stall_gate(disturbances: &Disturbances) -> Check {
     let stalls = disturbances.stalls_text();
     if disturbances.has_holds {
-        let figure = format!("the plan held threads for {stalls}, which counts as a pause");
-        let remedy = format!("shorten the holds to {}, or use a pause instead", Hold::BRIEF_MAX);
+        let figure = format!("the world held threads for {stalls}, which counts as a pause");
+        let remedy = format!(
+            "if a thread polled, use --cluster namespace; if the plan has holds, shorten them to {}",
+            Hold::BRIEF_MAX
+        );
         return GateKind::NoStall.check(false, figure, remedy);
     }
     GateKind::NoStall.check(

@@ -21,35 +21,11 @@ pub const ETHERNET: u32 = 100;
 /// Attribute of `linux/veth.h` that describes the other end of a pair.
 const VETH_INFO_PEER: u16 = 1;
 
-/// Attribute of `linux/if_link.h`. Unless it is 0, a bridge sends reports about multicast groups.
-const IFLA_BR_MCAST_SNOOPING: u16 = 23;
-
 const CONFIGURE: Step = Step::Other("configure a network device");
 
 /// Activates the loopback device of the caller's network namespace.
 pub(crate) fn activate_loopback() -> Result<(), Refusal> {
     Devices(NetlinkSocket::new()).activate(LOOPBACK)
-}
-
-/// Gives the caller's network namespace the devices of a node, without a cable. Nothing about them
-/// changes with time.
-pub fn add_idle_devices(address: Ipv4Addr) -> Result<(), Refusal> {
-    let mut devices = Devices::with_loopback()?;
-    // An address of IPv6 would become valid a second later. The kernel may lack IPv6.
-    let _ = std::fs::write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");
-    let kind = [
-        attribute(libc::IFLA_INFO_KIND, b"bridge\0"),
-        attribute(libc::IFLA_INFO_DATA, &attribute(IFLA_BR_MCAST_SNOOPING, &[0])),
-    ];
-    let ethernet = [
-        link(ETHERNET, libc::IFF_UP),
-        attribute(libc::IFLA_IFNAME, b"eth0\0"),
-        attribute(libc::IFLA_ADDRESS, &hardware_address(address)),
-        attribute(libc::IFLA_LINKINFO, &kind.concat()),
-    ];
-    // Most programs are content with the loopback device, if the kernel has no bridges.
-    let made = devices.request(Step::Device("bridge"), libc::RTM_NEWLINK, &ethernet);
-    devices.add_address(if made.is_ok() { ETHERNET } else { LOOPBACK }, address)
 }
 
 /// Makes the 256 addresses around this one local in the caller's network namespace.
@@ -96,6 +72,18 @@ impl Devices {
         network: &OwnedFd,
         address: Ipv4Addr,
     ) -> Result<(), Refusal> {
+        let master = attribute(libc::IFLA_MASTER, &ETHERNET.to_ne_bytes());
+        self.add_pair(node, network, address, master)
+    }
+
+    /// Creates such a pair, whose end in this network has further attributes.
+    pub(super) fn add_pair(
+        &mut self,
+        node: NodeId,
+        network: &OwnedFd,
+        address: Ipv4Addr,
+        attributes: Vec<u8>,
+    ) -> Result<(), Refusal> {
         let peer = [
             link(ETHERNET, 0),
             attribute(libc::IFLA_IFNAME, b"eth0\0"),
@@ -109,7 +97,7 @@ impl Devices {
         let port = [
             link(ETHERNET + u32::from(node.0), libc::IFF_UP),
             attribute(libc::IFLA_IFNAME, format!("{node}\0").as_bytes()),
-            attribute(libc::IFLA_MASTER, &ETHERNET.to_ne_bytes()),
+            attributes,
             attribute(libc::IFLA_LINKINFO, &kind.concat()),
         ];
         self.request(Step::Device("veth"), libc::RTM_NEWLINK, &port)

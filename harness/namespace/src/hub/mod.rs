@@ -2,6 +2,7 @@
 
 pub(crate) mod devices;
 pub(crate) mod host_names;
+pub(crate) mod idle_networks;
 pub(crate) mod networks;
 
 use std::io;

@@ -56,6 +56,11 @@ impl Follower {
         }
     }
 
+    /// Whether a crash point counts the sends.
+    pub fn awaits_send(&self) -> bool {
+        self.page.needs.sends && self.page.awaits_send(&self.page.settings())
+    }
+
     /// Whether the thread of that send must still be held.
     pub fn holds_send(&self) -> bool {
         let settings = self.page.settings();

@@ -10,7 +10,7 @@ use nix::sys::prctl::set_name;
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::{AccessFlags, access, setsid};
 use tribunal_cluster::THIS_PROGRAM;
-use tribunal_namespace::isolating::{Refusal, Step, mount_proc, send};
+use tribunal_namespace::isolating::{IdleNetworks, Refusal, Step, mount_proc, send};
 
 use super::hosts::{self, Spaces};
 use super::{Report, folders, names, node_data};
@@ -30,7 +30,7 @@ fn isolate_and_supervise(options: &WorldOptions, channel: &OwnedFd) -> io::Resul
     let expected = open(options.expected.as_deref(), |path| File::open(path))?;
     let program = find_program(options)?;
     let supervise = prepare(options, program.clone(), [trace, expected], channel)?;
-    let hosts = match isolate(options, &program) {
+    let (hosts, _cables) = match isolate(options, &program) {
         Ok(hosts) => hosts,
         Err(refusal) => return Ok(Report::Refused(refusal.explain())),
     };
@@ -61,7 +61,7 @@ fn find_program(options: &WorldOptions) -> io::Result<PathBuf> {
     found.ok_or_else(|| io::Error::other(format!("there is no program {}", program.display())))
 }
 
-fn isolate(options: &WorldOptions, program: &Path) -> Result<Vec<Spaces>, Refusal> {
+fn isolate(options: &WorldOptions, program: &Path) -> Result<(Vec<Spaces>, IdleNetworks), Refusal> {
     for (flag, name) in [(CloneFlags::CLONE_NEWNS, "mnt"), (CloneFlags::CLONE_NEWUTS, "uts")] {
         unshare(flag).map_err(Step::Namespace(name).failed())?;
     }

@@ -7,7 +7,7 @@ use nix::mount::MsFlags;
 use nix::sched::{CloneFlags, setns, unshare};
 use nix::sys::stat::Mode;
 use nix::unistd::fchdir;
-use tribunal_namespace::isolating::{Refusal, Step, add_idle_devices, own_namespace};
+use tribunal_namespace::isolating::{IdleNetworks, Refusal, Step, own_namespace};
 
 use super::folders::{bind, set_propagation, temporary};
 use crate::HostId;
@@ -24,19 +24,17 @@ pub(crate) struct Spaces {
 
 /// Creates the namespaces of all hosts, in their order, and leaves this process in those of the
 /// clients. It must have one thread, and the clients' mounts.
-pub(super) fn create(nodes: u16) -> Result<Vec<Spaces>, Refusal> {
+pub(super) fn create(nodes: u16) -> Result<(Vec<Spaces>, IdleNetworks), Refusal> {
     let clients = own_namespace("mnt")?;
     let working = open(".", OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty());
-    let mut all = Vec::new();
+    let (mut all, mut networks) = (Vec::new(), IdleNetworks::new()?);
     for host in (0..=nodes).rev().map(HostId) {
-        unshare(CloneFlags::CLONE_NEWNET).map_err(Step::Namespace("net").failed())?;
-        add_idle_devices(address_of(host))?;
+        let network = networks.add(address_of(host))?;
         if host != HostId::CONTROLLER {
             unshare(CloneFlags::CLONE_NEWNS).map_err(Step::Namespace("mnt").failed())?;
             cover_temporary(host).map_err(Step::Other("mount a node's own /tmp").failed())?;
         }
-        let (mounts, network) = (own_namespace("mnt")?, own_namespace("net")?);
-        all.push(Spaces { mounts, network, ipc: new_ipc()? });
+        all.push(Spaces { mounts: own_namespace("mnt")?, network, ipc: new_ipc()? });
         if host != HostId::CONTROLLER {
             let left = setns(&clients, CloneFlags::CLONE_NEWNS);
             left.map_err(Step::Other("enter a namespace").failed())?;
@@ -45,7 +43,7 @@ pub(super) fn create(nodes: u16) -> Result<Vec<Spaces>, Refusal> {
     // `setns` has changed to the root.
     working.and_then(fchdir).map_err(Step::Other("return to the working directory").failed())?;
     all.reverse();
-    Ok(all)
+    Ok((all, networks))
 }
 
 /// Moves this thread into a new namespace without System V objects.

@@ -13,8 +13,8 @@ use nix::errno::Errno;
 
 use super::packet::{Body, ConnectionId, Echo, Kind, Packet, Segment};
 use super::socket::CHANGED;
-use super::{Effects, Socket, SocketId, State};
-use crate::ids::Time;
+use super::{Effects, Network, Protocol, Shutdown, Socket, SocketId, State};
+use crate::ids::{HostId, Time};
 use receiver::Receiver;
 use sender::Sender;
 use timers::Timers;
@@ -58,6 +58,35 @@ pub(crate) struct Statistics {
     pub(crate) round_trip: Time,
     pub(crate) timeout: Time,
     pub(crate) heard_at: Time,
+}
+
+/// Connection on which reads and writes have known results for as long as no time passes, and
+/// nothing is sent within its host.
+pub(crate) struct SteadyFlow<'a> {
+    pub(crate) peer: HostId,
+    pub(crate) unread: (&'a [u8], &'a [u8]),
+    /// Number of bytes that it takes without waiting.
+    pub(crate) room: usize,
+}
+
+impl Network {
+    pub(crate) fn steady_flow(&self, id: SocketId) -> Option<SteadyFlow<'_>> {
+        let socket = self.socket(id);
+        let is_steady = (socket.protocol, socket.state) == (Protocol::Tcp, State::Established)
+            && socket.error.is_none()
+            && socket.shutdown == Shutdown::default()
+            && socket.options.low_water() == 1;
+        let peer = self.host_at(socket.host, socket.peer.filter(|_| is_steady)?.ip())?;
+        // Within a host, a read that opens the window lets further bytes arrive at once.
+        if peer == socket.host {
+            let key = (peer, socket.peer?, socket.local);
+            self.connections
+                .get(&key)
+                .filter(|it| self.socket(**it).statistics().unacknowledged == 0)?;
+        }
+        let (unread, room) = (socket.tcp.receiver.bytes.as_slices(), socket.send_room());
+        Some(SteadyFlow { peer, unread, room })
+    }
 }
 
 impl Socket {

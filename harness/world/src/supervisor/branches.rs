@@ -45,6 +45,7 @@ impl World {
         self.seed = seed;
         self.timing = Timing::draw(seed.child("timing"));
         self.scheduler.random = seed.child("scheduler").random();
+        self.scheduler.calls_left = None;
         self.network.reseed(seed.child("network"));
         for (id, process) in &mut self.processes {
             process.random = seed.child_at("running", id.as_raw() as u64).random();

@@ -40,6 +40,7 @@ impl ClockPage {
         file.set_permissions(Permissions::from_mode(0o666))?;
         file.write_all_at(&vdso_image(&TRIBUNAL_WORLD_CLOCK), VDSO - START)?;
         file.write_all_at(&SYSCALL, SPARE_SYSCALL - START)?;
+        super::shortcuts::install(&file)?;
         Ok(ClockPage { path: path.to_owned(), mapping: Mapping::new(&file)? })
     }
 

@@ -125,10 +125,11 @@ impl World {
         self.page.show([Clock::Wall, Clock::Monotonic].map(|it| self.node_time(host, it)), cost);
     }
 
-    /// Counts the readings since [`World::show_clocks`], and returns the time that they took.
-    pub(super) fn count_readings(&mut self, host: HostId, cost: Time) -> Time {
+    /// Counts the readings since [`World::show_clocks`], and returns the time that they and the
+    /// calls without a stop took.
+    pub(super) fn count_readings(&mut self, host: HostId, cost: Time, of_calls: Time) -> Time {
         let [wall, monotonic] = self.page.readings();
-        let spent = (wall + monotonic) as Time * cost;
+        let spent = (wall + monotonic) as Time * cost + of_calls;
         let latest = self.node_time(host, Clock::Monotonic) + spent;
         self.clocks.get_mut(host, Clock::Wall).readings += wall;
         let state = self.clocks.get_mut(host, Clock::Monotonic);

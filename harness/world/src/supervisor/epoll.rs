@@ -32,6 +32,13 @@ pub(super) struct Epoll {
     prefers_real_files: bool,
 }
 
+impl Epoll {
+    /// Whether no emulated file can be ready, so that the kernel knows all events.
+    pub(super) fn has_only_real_events(&self) -> bool {
+        self.queue.is_empty()
+    }
+}
+
 impl World {
     pub(super) fn epoll(&mut self, id: FileId) -> Result<&mut Epoll, Errno> {
         match &mut self.file(id).kind {
@@ -152,6 +159,7 @@ impl World {
                 if interest.events & EPOLLONESHOT != 0 {
                     interest.events = 0;
                 }
+                self.thread(thread).recent_files.add(key.1);
             }
             if events.len() == most {
                 break;

@@ -10,9 +10,10 @@ use tribunal_tracer::parts::START;
 
 use super::World;
 use super::call::{Call, Handled, Outcome};
-use super::clock_page::{PAGE, SYSCALL, VDSO};
+use super::clock_page::{SYSCALL, VDSO};
 use super::instructions::imports_random_device;
 use super::memory::Memory;
+use super::shortcuts::layout::{AREA, SIZE};
 use super::stops::{Stop, result_of, scratch};
 use crate::sys::tracing;
 use crate::sys::traps::ARCH_SET_CPUID;
@@ -118,9 +119,10 @@ impl World {
         let mut inject = |number, args: &[u64]| self.inject(id, start, number, args);
         let fd = inject(libc::SYS_open, &[at, libc::O_RDWR as u64])? as u64;
         let flags = (libc::MAP_SHARED | libc::MAP_FIXED) as u64;
-        for (address, access) in [(START, libc::PROT_WRITE), (VDSO, libc::PROT_EXEC)] {
+        let parts = [(START, AREA + SIZE, libc::PROT_WRITE), (VDSO, AREA, libc::PROT_EXEC)];
+        for (address, end, access) in parts {
             let access = (access | libc::PROT_READ) as u64;
-            inject(libc::SYS_mmap, &[address, PAGE, access, flags, fd, address - START])?;
+            inject(libc::SYS_mmap, &[address, end - address, access, flags, fd, address - START])?;
         }
         inject(libc::SYS_close, &[fd]).map(drop)
     }

@@ -17,7 +17,7 @@ use nix::unistd::Pid;
 pub(super) use kinds::Kind;
 
 use super::World;
-use super::call::Call;
+use super::call::{Call, Handled, Outcome};
 use super::epoll::EpollKey;
 use crate::network::SocketId;
 use crate::sys::descriptors;
@@ -37,6 +37,8 @@ pub(super) struct OpenFile {
     pub(super) epolls: Vec<(FileId, EpollKey)>,
     /// Events that the kernel reports to the supervisor.
     reported: i16,
+    /// Flags of `F_GETFL`, with the number of changes in the world when they were read.
+    flags: Option<(i32, u64)>,
 }
 
 impl OpenFile {
@@ -48,6 +50,7 @@ impl OpenFile {
 pub(super) struct Files {
     all: BTreeMap<FileId, OpenFile>,
     opened: u64,
+    flag_changes: u64,
     sockets: BTreeMap<SocketId, FileId>,
     /// Sockets on their way through a Unix socket, with the inodes of their placeholders.
     pub(super) in_transit: Vec<(u64, FileId)>,
@@ -59,7 +62,7 @@ impl Files {
     pub(super) fn new() -> Result<Files, Errno> {
         let (all, opened, sockets, in_transit) = Default::default();
         let kernel_events = Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?;
-        Ok(Files { all, opened, sockets, in_transit, kernel_events })
+        Ok(Files { all, opened, flag_changes: 0, sockets, in_transit, kernel_events })
     }
 
     /// Placeholder of a socket, while a process has it open.
@@ -73,8 +76,8 @@ impl Files {
         if let Kind::Socket(socket) = kind {
             self.sockets.insert(socket, id);
         }
-        let (references, waiters, epolls, reported) = Default::default();
-        self.all.insert(id, OpenFile { kind, copy, references, waiters, epolls, reported });
+        let (references, waiters, epolls, reported, flags) = Default::default();
+        self.all.insert(id, OpenFile { kind, copy, references, waiters, epolls, reported, flags });
         id
     }
 }
@@ -124,9 +127,29 @@ impl World {
     }
 
     pub(super) fn is_blocking(&mut self, call: &Call, fd: i32) -> bool {
-        let file = self.file_of(call, fd);
-        let flags = file.and_then(|it| fcntl(self.file(it).copy()?, FcntlArg::F_GETFL));
-        flags.is_ok_and(|it| it & libc::O_NONBLOCK == 0)
+        self.file_of(call, fd).is_ok_and(|it| self.is_file_blocking(it))
+    }
+
+    pub(super) fn is_file_blocking(&mut self, id: FileId) -> bool {
+        self.file_flags(id).is_ok_and(|it| it & libc::O_NONBLOCK == 0)
+    }
+
+    /// Flags of `F_GETFL`.
+    pub(super) fn file_flags(&mut self, id: FileId) -> Result<i32, Errno> {
+        let (changes, file) = (self.files.flag_changes, self.file(id));
+        let flags = match file.flags {
+            Some((flags, seen_at)) if seen_at == changes => flags,
+            _ => fcntl(file.copy()?, FcntlArg::F_GETFL)?,
+        };
+        file.flags = Some((flags, changes));
+        Ok(flags)
+    }
+
+    /// Lets the kernel change the flags of a file. Another [`OpenFile`] may stand for the same one.
+    pub(super) fn pass_change_of_flags(&mut self) -> Handled {
+        self.files.flag_changes += 1;
+        self.shortcuts.must_wait = true;
+        Ok(Outcome::Pass)
     }
 
     /// Makes a new descriptor of the caller the placeholder of an emulated file.

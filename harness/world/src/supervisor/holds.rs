@@ -52,6 +52,12 @@ impl World {
         }
     }
 
+    /// Whether a hold counts the calls of this host now.
+    pub(super) fn awaits_hold(&self, host: HostId) -> bool {
+        let (now, node) = (self.origin.history_time(self.now), NodeId(host.0));
+        self.holds.are_on && self.holds.waiting.iter().any(|it| counts(it, now, node))
+    }
+
     /// Counts a call that has had no effect yet. Returns true if its thread must wait first.
     #[inline]
     pub(super) fn hold_before(&mut self, call: &Call) -> bool {
@@ -92,14 +98,13 @@ impl World {
 
     fn count_for_holds(&mut self, call: &Call) -> bool {
         let (now, node) = (self.origin.history_time(self.now), NodeId(call.host.0));
-        let counts = |it: &Hold| it.at <= now && it.node.is_none_or(|it| it == node);
-        if self.holds.met.contains_key(&call.thread) || !self.holds.waiting.iter().any(counts) {
+        if self.holds.met.contains_key(&call.thread) || !self.awaits_hold(call.host) {
             return false;
         }
         let Some(kind) = self.kind_for_holds(call) else { return false };
         let (mut before, mut after) = (None, None);
         self.holds.waiting.retain_mut(|hold| {
-            if !counts(hold) || hold.call != kind {
+            if !counts(hold, now, node) || hold.call != kind {
                 return true;
             }
             hold.nth = hold.nth.saturating_sub(1);
@@ -158,4 +163,8 @@ impl World {
             lasted: duration,
         });
     }
+}
+
+fn counts(hold: &Hold, now: Nanos, node: NodeId) -> bool {
+    hold.at <= now && hold.node.is_none_or(|it| it == node)
 }

@@ -9,11 +9,11 @@ use std::time::Duration;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 
-use super::World;
 use super::calls::name_of;
 use super::proc_files::{Activity, path_at};
 use super::stops::{KERNEL_WAIT_MAX, Stop, next_stop};
 use super::threads::Absence;
+use super::{World, shortcuts};
 use crate::ids::MILLISECOND;
 use crate::sys::own_signals::{TICK, real_time};
 use crate::sys::tracing;
@@ -65,6 +65,10 @@ impl World {
     fn takes_processor(&mut self, id: Pid, used: Duration) -> bool {
         if self.begin_spin(id).is_some() {
             return true;
+        }
+        // The next thread would overwrite the registers that the shortcut has saved.
+        if tracing::call_registers(id).is_ok_and(|it| shortcuts::is_in_code(it.rip)) {
+            return false;
         }
         let thread = self.thread(id);
         thread.is_looping |= used >= COMPUTING_MAX;

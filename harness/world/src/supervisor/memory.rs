@@ -10,11 +10,15 @@ use nix::errno::Errno;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
 
+use super::shortcuts::layout::AREA;
 use crate::ids::{SECOND, Time};
+use crate::sys::shortcut;
 
 /// Largest number of bytes that the supervisor copies at once.
 const COPY_MAX: usize = 64 << 20;
 const PAGE: u64 = 4096;
+/// Length that few paths exceed.
+const USUAL_PATH: u64 = 256;
 
 /// Memory of the thread with this id.
 #[derive(Clone, Copy)]
@@ -49,13 +53,15 @@ impl Buffers {
 impl Memory {
     fn read(self, parts: &[RemoteIoVec], into: &mut [u8]) -> Result<()> {
         let len = into.len();
-        let is_whole =
-            len == 0 || process_vm_readv(self.0, &mut [IoSliceMut::new(into)], parts) == Ok(len);
+        let is_whole = len == 0
+            || shared_offset(parts).is_some_and(|at| shortcut::read(at, into))
+            || process_vm_readv(self.0, &mut [IoSliceMut::new(into)], parts) == Ok(len);
         is_whole.then_some(()).ok_or(Errno::EFAULT)
     }
 
     fn write(self, parts: &[RemoteIoVec], bytes: &[u8]) -> Result<()> {
         let is_whole = bytes.is_empty()
+            || shared_offset(parts).is_some_and(|at| shortcut::write(at, bytes))
             || process_vm_writev(self.0, &[IoSlice::new(bytes)], parts) == Ok(bytes.len());
         is_whole.then_some(()).ok_or(Errno::EFAULT)
     }
@@ -118,7 +124,7 @@ impl Memory {
         let mut path = Vec::new();
         // The page after the text may be unmapped.
         while !path.contains(&0) && path.len() < libc::PATH_MAX as usize {
-            let len = PAGE - at % PAGE;
+            let len = (PAGE - at % PAGE).min(if path.is_empty() { USUAL_PATH } else { PAGE });
             path.extend(self.bytes(at, len as usize)?);
             at += len;
         }
@@ -148,6 +154,12 @@ impl Memory {
     pub(crate) fn scatter(self, buffers: &Buffers, skip: usize, bytes: &[u8]) -> Result<()> {
         self.write(&buffers.parts(skip, bytes.len()), bytes)
     }
+}
+
+/// Offset of a single buffer from the memory of the shortcuts, which the supervisor has mapped too.
+fn shared_offset(parts: &[RemoteIoVec]) -> Option<u64> {
+    let [part] = parts else { return None };
+    (part.base as u64).checked_sub(AREA)
 }
 
 /// Inverse of [`Memory::time`]. A negative time becomes 0.

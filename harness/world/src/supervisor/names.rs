@@ -2,6 +2,7 @@
 //! `docs/design/virtual-machines.md` has the rules.
 
 mod abstract_sockets;
+mod expiry;
 mod leftovers;
 mod lending;
 mod paths;
@@ -44,6 +45,12 @@ impl World {
         for (path, usage) in paths::of(call).into_iter().flatten() {
             self.note_path(call, &path, usage.changes());
             self.use_path(call, &path, usage);
+            if matches!(call.number, libc::SYS_symlink | libc::SYS_symlinkat)
+                && let Ok(target) = call.memory.path(call.args[0])
+            {
+                let target = path.parent().unwrap_or(&path).join(target);
+                self.names.loans.note_link(path, target);
+            }
         }
     }
 
@@ -65,9 +72,12 @@ impl World {
 
     fn use_path(&mut self, call: &Call, path: &Path, usage: Use) {
         if self.machines.spaces.len() > 1 {
-            self.borrow_entry(call.host, path, usage);
+            self.borrow_path(call.host, path, usage);
             self.note_user(call.host, path, usage);
             self.look_for_leftover(call.host, path, usage);
+            if usage == Use::Read {
+                self.check_certificate(call.host, path);
+            }
         }
     }
 }

@@ -23,6 +23,8 @@ const DOUBTFUL: u32 = 64;
 /// such number twice as long.
 const POLLING: u32 = 5_000;
 const REST_MAX: Time = 16 * MILLISECOND;
+/// Number of calls after which a turn ends, whatever the seed draws.
+const TURN_MAX: u32 = 1_000;
 /// Time for which one thread may stall in one second. More would be a pause.
 const STALLS_MAX: Time = 50 * MILLISECOND;
 /// Sum of rests in a row from which they are a [`Delay`].
@@ -73,6 +75,9 @@ impl Pace {
 
     /// Notes the result of a call; `None` if only the kernel knows it.
     pub(super) fn note_result(&mut self, call: &Call, result: Option<i64>) {
+        if call.number != libc::SYS_sched_yield {
+            self.yields = 0;
+        }
         match (effect_of(call.number), result) {
             (Effect::Reads | Effect::Changes, Some(1..)) | (Effect::Changes, None) => {
                 self.make_progress();
@@ -128,22 +133,45 @@ impl Delays {
 }
 
 impl World {
+    /// Number of calls that a thread can make before it loses the processor, and the time of each.
+    pub(super) fn free_calls(&mut self, id: Pid) -> (u32, Time) {
+        let thread = self.thread(id);
+        let Pace { streak, fruitless, .. } = thread.pace;
+        if thread.is_controller {
+            return (POLLING - 1 - streak % POLLING, 0);
+        }
+        let (scheduler, turn) = (&mut self.scheduler, self.timing.turn);
+        let draw =
+            || (0..TURN_MAX).take_while(|_| !scheduler.random.chance(1, turn)).count() as u32;
+        let is_working = streak > BUSY && fruitless <= 2 * DOUBTFUL;
+        let cost = if is_working { WORKING_CALL } else { self.timing.call };
+        (*scheduler.calls_left.get_or_insert_with(draw), cost)
+    }
+
+    /// Counts calls of a thread: its free ones, and perhaps the one after them.
+    pub(super) fn count_calls(&mut self, id: Pid, count: u32) {
+        let thread = self.thread(id);
+        thread.pace.streak = thread.pace.streak.wrapping_add(count);
+        if !thread.is_controller {
+            self.scheduler.calls_left =
+                self.scheduler.calls_left.and_then(|it| it.checked_sub(count));
+        }
+    }
+
     /// Lets the time of a call pass. If the thread then loses the processor, returns the time for
     /// which it stands still.
     pub(super) fn charge_call(&mut self, id: Pid) -> Option<Time> {
-        let (now, usual) = (self.now, self.timing.call);
+        let ((left, cost), now) = (self.free_calls(id), self.now);
+        self.count_calls(id, 1);
         let thread = self.threads.get_mut(&id)?;
         let pace = &mut thread.pace;
-        pace.streak = pace.streak.wrapping_add(1);
-        if thread.is_controller {
-            // Its calls take no time, so a loop of them would stop the world.
-            return pace.streak.is_multiple_of(POLLING).then_some(MILLISECOND);
-        }
-        let (is_busy, level) = (pace.streak > BUSY, pace.fruitless / POLLING);
-        let cost = if is_busy && pace.fruitless <= 2 * DOUBTFUL { WORKING_CALL } else { usual };
         (thread.busy, self.now) = (thread.busy + cost, now + cost);
-        if !self.scheduler.random.chance(1, self.timing.turn) {
+        let (is_busy, level) = (pace.streak > BUSY, pace.fruitless / POLLING);
+        if left > 0 {
             return None;
+        } else if thread.is_controller {
+            // Its calls take no time, so a loop of them would stop the world.
+            return Some(MILLISECOND);
         } else if level > 0 {
             let rest = ((16 * MICROSECOND) << level.min(16)).min(REST_MAX);
             self.note_rest(id, rest, DelayCause::Polling);

@@ -12,6 +12,7 @@ use super::World;
 use super::files::FileId;
 use super::proc_files::Fields;
 use super::refusals::Refused;
+use super::shortcuts::Patches;
 use super::stops::Stop;
 use super::timers::TimerId;
 use crate::ids::{HostId, Member, Time};
@@ -41,12 +42,13 @@ pub(super) struct Process {
     /// Thread that created the process.
     pub(super) creator: Option<Pid>,
     /// Whether that thread waits in `vfork`.
-    holds_creator: bool,
+    pub(super) holds_creator: bool,
     /// Signal that the process gets when that thread ends, or 0.
     pub(super) orphan_signal: i32,
     /// `sigaction` of SIGSEGV, if it has a lasting handler.
     pub(super) fault_handler: Option<[u64; 4]>,
     pub(super) may_lack_fault_handler: bool,
+    pub(super) patches: Patches,
     /// Things that the world has refused it.
     pub(super) refused: BTreeMap<String, Refused>,
 }
@@ -96,6 +98,7 @@ impl World {
             orphan_signal: 0,
             fault_handler: None,
             may_lack_fault_handler: false,
+            patches: Patches::default(),
             refused: BTreeMap::new(),
         };
         Ok(self.processes.entry(id).or_insert(process))
@@ -132,8 +135,9 @@ impl World {
         if let Some(chosen) = chosen.filter(|it| it.host != member.host) {
             self.enter_host(id, chosen.host)?;
         }
+        let patches = self.process(parent).patches.clone();
         let child = self.add_process(id, chosen.unwrap_or(member))?;
-        (child.creator, child.holds_creator) = (Some(creator), is_vfork);
+        (child.creator, child.holds_creator, child.patches) = (Some(creator), is_vfork, patches);
         (child.fault_handler, child.may_lack_fault_handler) =
             (fault_handler, may_lack_fault_handler);
         for (fd, file) in self.process(parent).descriptors.clone() {
@@ -152,7 +156,7 @@ impl World {
     /// Removes what outlives neither `exec` nor the process.
     pub(super) fn forget_program(&mut self, id: Pid) {
         let process = self.process(id);
-        process.fault_handler = None;
+        (process.fault_handler, process.patches) = (None, Patches::default());
         let timers = std::mem::take(&mut process.posix_timers);
         let is_closed = |fd: &i32| descriptors::copy(&process.handle, *fd).is_err();
         let closed: Vec<_> = process.descriptors.keys().copied().filter(is_closed).collect();

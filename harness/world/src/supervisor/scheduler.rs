@@ -33,8 +33,12 @@ pub(super) struct Scheduler {
     ready: Vec<Pid>,
     /// Threads that wait in the kernel for the other end of a FIFO.
     pub(super) in_kernel: Vec<Pid>,
+    /// Threads that may wait for the lock of a file.
+    pub(super) lock_waiters: BTreeSet<Pid>,
     /// Threads that wait in a loop for a change of their memory.
     pub(super) spinners: BTreeSet<Pid>,
+    /// Number of calls before the next one at which a thread loses the processor, once it is drawn.
+    pub(super) calls_left: Option<u32>,
     /// Whether the running thread loses the processor after its current call.
     pub(super) ends_turn: bool,
     /// Time for which it then stands still, if any.
@@ -43,16 +47,17 @@ pub(super) struct Scheduler {
 
 impl Scheduler {
     pub(super) fn new(seed: Seed) -> Scheduler {
-        let (agenda, urgent, ready, in_kernel, spinners, ends_turn, rest) = Default::default();
         Scheduler {
             random: seed.random(),
-            agenda,
-            urgent,
-            ready,
-            in_kernel,
-            spinners,
-            ends_turn,
-            rest,
+            agenda: BTreeSet::new(),
+            urgent: VecDeque::new(),
+            ready: Vec::new(),
+            in_kernel: Vec::new(),
+            lock_waiters: BTreeSet::new(),
+            spinners: BTreeSet::new(),
+            calls_left: None,
+            ends_turn: false,
+            rest: None,
         }
     }
 
@@ -122,6 +127,11 @@ impl World {
                 }
             }
         }
+        self.follow_network();
+    }
+
+    /// Delivers the packets that are due, and wakes those who wait for them.
+    pub(super) fn follow_network(&mut self) {
         self.network.advance(self.now);
         for (socket, events) in self.network.take_changes() {
             self.notify_socket(socket, events);

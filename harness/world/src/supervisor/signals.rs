@@ -80,7 +80,14 @@ impl World {
         let Some(process) = self.processes.get_mut(&id) else { return true };
         match signal {
             libc::SIGKILL => self.kill_process(id),
-            libc::SIGSTOP => process.is_stopped = true,
+            libc::SIGSTOP => {
+                process.is_stopped = true;
+                // Its parent may wait for this.
+                let creator = process
+                    .creator
+                    .filter(|it| self.threads.get(it).is_some_and(|it| it.wait.began.is_some()));
+                creator.into_iter().for_each(|it| self.wake(it));
+            }
             libc::SIGCONT => {
                 process.is_stopped = false;
                 self.wake_ready_threads(id);

@@ -88,7 +88,7 @@ fn with_args(mut registers: Registers, args: &[u64]) -> Registers {
 
 /// Result of the call at whose end a thread is stopped.
 pub(super) fn result_of(id: Pid) -> Result<i64, Errno> {
-    match ptrace::getregs(id)?.rax as i64 {
+    match tracing::call_registers(id)?.rax as i64 {
         // The kernel's own codes for a restart.
         -516..=-512 => Err(Errno::EINTR),
         error @ -4095..0 => Err(Errno::from_raw(-error as i32)),
@@ -143,7 +143,7 @@ impl World {
         }
         if (number, args) != (call.number, &call.args) {
             let registers = Registers { orig_rax: number as u64, ..with_args(registers, args) };
-            ptrace::setregs(call.thread, registers)?;
+            tracing::set_call_registers(call.thread, &registers)?;
         }
         self.run_to_edge(call.thread)?;
         result_of(call.thread)
@@ -164,7 +164,8 @@ impl World {
         args: &[u64],
     ) -> Result<i64, Errno> {
         let registers = with_args(from, args);
-        ptrace::setregs(id, Registers { rax: number as u64, orig_rax: NO_CALL, ..registers })?;
+        let registers = Registers { rax: number as u64, orig_rax: NO_CALL, ..registers };
+        tracing::set_call_registers(id, &registers)?;
         let mask = tracing::swap_signal_mask(id, u64::MAX);
         self.run_to_edge(id)?;
         self.run_to_edge(id)?;

@@ -6,6 +6,7 @@ use nix::unistd::Pid;
 use super::World;
 use super::call::Call;
 use super::pace::Pace;
+use super::shortcuts::RecentFiles;
 use super::spins::Spin;
 use super::waiting::Wait;
 use crate::ids::{HostId, Member, Time};
@@ -15,7 +16,7 @@ pub(super) struct Thread {
     pub(super) host: HostId,
     /// See [`super::Setup::is_controller`].
     pub(super) is_controller: bool,
-    /// Registers at the start of the latest call.
+    /// Registers at the start of the latest call, up to the stack pointer.
     pub(super) registers: Registers,
     /// Call at which the thread is stopped.
     pub(super) call: Option<Call>,
@@ -33,6 +34,7 @@ pub(super) struct Thread {
     /// Whether a signal may be pending. Asking the kernel is slow.
     pub(super) may_have_signal: bool,
     pub(super) pace: Pace,
+    pub(super) recent_files: RecentFiles,
     /// Loop in which it waits for a change of its memory.
     pub(super) spin: Option<Spin>,
     /// Whether it has ever spun. The supervisor then looks sooner.
@@ -91,6 +93,7 @@ impl World {
             alarm: None,
             may_have_signal: false,
             pace: Pace::default(),
+            recent_files: RecentFiles::default(),
             spin: None,
             has_spun: false,
             is_looping: false,

@@ -2,15 +2,15 @@
 
 use std::ops::ControlFlow::{self, Break, Continue};
 
-use nix::sys::ptrace;
 use nix::unistd::Pid;
 
 use super::World;
 use super::call::{Call, Outcome};
 use super::memory::Memory;
+use super::shortcuts::layout::service;
 use super::stops::Stop;
 use super::timing::READING_COST;
-use crate::sys::traps;
+use crate::sys::{tracing, traps};
 use crate::trace::{Entry, mix};
 
 /// Result with which the kernel asks itself to restart an interrupted call.
@@ -23,7 +23,8 @@ impl World {
         if self.thread(id).spin.is_some() && self.still_spins(id) {
             return;
         }
-        let is_controller = self.thread(id).is_controller;
+        let (host, is_controller) = (self.thread(id).host, self.thread(id).is_controller);
+        self.fetch_folders(host);
         self.run_calls(id);
         if !is_controller {
             self.wake_spinners();
@@ -65,17 +66,20 @@ impl World {
         let (host, cost) = (thread.host, if thread.is_controller { 0 } else { READING_COST });
         self.show_clocks(host, cost);
         traps::renew();
+        self.offer_shortcuts(id);
         self.resume_watched(id, signal);
         let stop = self.await_running(id);
         self.note_touch();
-        let spent = self.count_readings(host, cost);
+        let (of_calls, is_undone) = self.end_shortcuts(id, matches!(stop, Stop::Signal(_)));
+        let spent = self.count_readings(host, cost, of_calls);
         self.now += spent;
         self.thread(id).busy += spent;
-        stop
+        // The thread then goes on without the signal.
+        if is_undone { Stop::CallEdge } else { stop }
     }
 
     fn begin_call(&mut self, id: Pid) -> ControlFlow<()> {
-        let Ok(registers) = ptrace::getregs(id) else { return Continue(()) };
+        let Ok(registers) = tracing::call_registers(id) else { return Continue(()) };
         let libc::user_regs_struct { rdi, rsi, rdx, r10, r8, r9, orig_rax, .. } = registers;
         let thread = self.thread(id);
         (thread.registers, thread.has_executed) = (registers, false);
@@ -88,9 +92,6 @@ impl World {
             is_first: true,
             memory: Memory(id),
         });
-        if orig_rax as i64 != libc::SYS_sched_yield {
-            thread.pace.yields = 0;
-        }
         let process = thread.process;
         self.process(process).calls += 1;
         self.charge(id)
@@ -117,6 +118,7 @@ impl World {
         }
         if call.is_first {
             self.use_names(call);
+            self.consider_patch(call);
         }
         let mut handled = self.handle(call);
         if handled == Ok(Outcome::Replaced) || !self.threads.contains_key(&id) {
@@ -150,7 +152,7 @@ impl World {
                 registers.orig_rax = NO_CALL;
             }
             // If the thread was killed, the next wait tells.
-            let _ = ptrace::setregs(id, registers);
+            let _ = tracing::set_call_registers(id, &registers);
             if self.scheduler.ends_turn || !self.may_run(id) {
                 match self.scheduler.rest {
                     Some(rest) => self.set_alarm(id, Some(self.now + rest)),
@@ -167,6 +169,9 @@ impl World {
         let thread = self.thread(call.thread);
         thread.call = None;
         thread.pace.note_result(call, result);
+        if service::of(call.number) & !(service::WAKE | service::CLOSE) != 0 {
+            thread.recent_files.add(call.int(0));
+        }
         if !thread.is_controller {
             let place = mix(thread.registers.rip, thread.registers.rsp) as u32;
             let (time, data) = (self.now, self.trace.take_data());

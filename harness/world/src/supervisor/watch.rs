@@ -164,6 +164,8 @@ impl World {
 
     /// Lists such a stop and ends it, unnoticed by the turn. False if nobody has asked for it.
     pub(super) fn passes_edge(&mut self, id: Pid) -> bool {
+        // The list must have the calls without a stop first.
+        self.repeat_log(id);
         let passed = self.with_watch(|world, watch| {
             watch.listing.as_mut()?.note_edge(world, id);
             ptrace::syscall(id, None).ok()

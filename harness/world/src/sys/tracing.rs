@@ -1,6 +1,8 @@
 //! Calls that start, resume and signal traced threads. `nix` rejects real-time signals.
 
-use libc::{c_long, syscall};
+use std::mem::offset_of;
+
+use libc::{c_long, syscall, user_regs_struct as Registers};
 use nix::Result;
 use nix::errno::Errno;
 use nix::unistd::{ForkResult, Pid};
@@ -59,6 +61,43 @@ pub(crate) fn resume_to_edge(thread: Pid, signal: i32) {
     let (thread, signal) = (c_long::from(thread.as_raw()), c_long::from(signal));
     // SAFETY: this request takes no pointers.
     unsafe { syscall(libc::SYS_ptrace, libc::PTRACE_SYSCALL as c_long, thread, NONE, signal) };
+}
+
+/// Registers of a stopped thread up to the stack pointer; the others are 0. The kernel copies them
+/// one by one, and those of segments are slow.
+pub(crate) fn call_registers(thread: Pid) -> Result<Registers> {
+    // SAFETY: the structure has only numbers.
+    let mut registers: Registers = unsafe { std::mem::zeroed() };
+    copy_registers(
+        libc::PTRACE_GETREGSET as c_long,
+        thread,
+        &mut registers,
+        offset_of!(Registers, ss),
+    )?;
+    Ok(registers)
+}
+
+/// Sets the registers of a stopped thread up to the instruction pointer.
+pub(crate) fn set_call_registers(thread: Pid, registers: &Registers) -> Result<()> {
+    copy_registers(
+        libc::PTRACE_SETREGSET as c_long,
+        thread,
+        &mut { *registers },
+        offset_of!(Registers, cs),
+    )
+}
+
+fn copy_registers(
+    request: c_long,
+    thread: Pid,
+    registers: &mut Registers,
+    size: usize,
+) -> Result<()> {
+    let mut part = libc::iovec { iov_base: std::ptr::from_mut(registers).cast(), iov_len: size };
+    let (thread, set) = (c_long::from(thread.as_raw()), c_long::from(libc::NT_PRSTATUS));
+    // SAFETY: the kernel accesses only `part`, and at most `size` bytes of the registers.
+    Errno::result(unsafe { syscall(libc::SYS_ptrace, request, thread, set, &raw mut part) })
+        .map(drop)
 }
 
 /// Replaces the blocked signals of a stopped thread, and returns the old ones.

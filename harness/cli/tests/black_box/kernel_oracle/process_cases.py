@@ -318,3 +318,53 @@ def a_released_semaphore_goes_to_the_process_that_waits() -> object:
         os.kill(pid, signal.SIGKILL)
         results.append((status(pid), LIBC.semctl(semaphore, 0, 0)))
     return results
+
+
+@case
+def a_waiting_call_keeps_its_pipe() -> object:
+    reader, writer = os.pipe()
+    counts = []
+    thread = threading.Thread(target=lambda: counts.append(os.write(writer, bytes(1 << 18))))
+    thread.start()
+    select.select([reader], [], [])
+    with tempfile.TemporaryFile() as other, open(reader, "rb") as pipe:
+        os.dup2(other.fileno(), writer)
+        received = len(pipe.read())
+        thread.join()
+        return counts, received, os.fstat(writer).st_size
+
+
+@case
+def a_hurried_read_of_a_socket_does_not_wait() -> object:
+    with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as ours:
+        try:
+            return os.preadv(ours.fileno(), [bytearray(1)], -1, os.RWF_NOWAIT)
+        except BlockingIOError as error:
+            return error.errno
+
+
+@case
+def a_waiter_learns_that_its_semaphore_is_gone() -> object:
+    semaphore = LIBC.semget(0, 1, 0o600)
+    threading.Timer(0.2, LIBC.semctl, [semaphore, 0, 0]).start()
+    return named(LIBC.semop(semaphore, struct.pack("3h", 0, -1, 0), 1))
+
+
+@case
+def only_a_waiting_thread_sleeps() -> object:
+    def state(pid: int) -> str:
+        with open(f"/proc/{pid}/stat") as file:
+            return file.read().rsplit(") ", 1)[1][0]
+
+    pid = child(signal.pause)
+    while state(pid) != "S":
+        time.sleep(0.01)
+    os.kill(pid, signal.SIGKILL)
+    return state(os.getpid()), status(pid)
+
+
+@case
+def wrong_arguments_of_timers_and_random_bytes_are_refused() -> object:
+    timer, room = LIBC.timerfd_create(time.CLOCK_MONOTONIC, 0), ctypes.create_string_buffer(32)
+    calls = [(LIBC.timerfd_settime, timer, -1, room, None), (LIBC.getrandom, room, 1, -1), (LIBC.sigsuspend, 8)]
+    return [named(function(*arguments)) for function, *arguments in calls]

@@ -5,6 +5,7 @@
 //! of a run tells whether a `second_run` was the same.
 
 mod controller;
+mod date;
 mod exact;
 mod fingerprint;
 mod gaps;

@@ -152,7 +152,7 @@ impl Network {
 }
 
 impl Socket {
-    fn send_room(&self) -> usize {
+    pub(super) fn send_room(&self) -> usize {
         self.options.send_buffer.size.saturating_sub(self.tcp.sender.bytes.len())
     }
 

@@ -97,9 +97,26 @@ impl World {
         if has_child {
             call.memory.offer_words(call.args[options + 1], &usage(0))?;
         } else if args != call.args {
+            self.note_wait_for_stop(call, call.int(options));
+            if call.number == libc::SYS_waitid
+                && call.args[0] as u32 == libc::P_PIDFD
+                && !self.is_blocking(call, call.int(1))
+            {
+                return Err(Errno::EAGAIN);
+            }
             return self.wait(call, OnSignal::Restart);
         }
         Ok(Outcome::Return(result))
+    }
+
+    /// The kernel never learns that SIGSTOP has stopped a child, and so cannot report it.
+    fn note_wait_for_stop(&mut self, call: &Call, options: i32) {
+        let is_own =
+            |creator| self.threads.get(&creator).is_some_and(|it| it.process == call.process);
+        let mut stopped = self.processes.values().filter(|it| it.is_stopped);
+        if options & libc::WUNTRACED != 0 && stopped.any(|it| it.creator.is_some_and(is_own)) {
+            self.gap(call.host, GapKind::Inexact, "a wait for a child that SIGSTOP has stopped");
+        }
     }
 
     pub(super) fn prctl(&mut self, call: &Call) -> Handled {

@@ -4,7 +4,9 @@ use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sys::socket::{getsockopt, sockopt};
 use nix::sys::time::TimeValLike;
+use nix::unistd::dup;
 
+use super::gap_names;
 use crate::GapKind;
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, Handled, Outcome};
@@ -12,13 +14,23 @@ use crate::supervisor::files::Kind;
 use crate::supervisor::refusals::Refusal;
 use crate::supervisor::waiting::OnSignal;
 
+/// Request of `asm-generic/ioctls.h`. Its type in libc varies.
+const FIONBIO: u32 = 0x5421;
+
 impl World {
     pub(super) fn close(&mut self, call: &Call) -> Handled {
         self.set_descriptor(call.process, call.int(0), None);
+        self.wake_lock_waiters();
         Ok(Outcome::Pass)
     }
 
     pub(super) fn close_range(&mut self, call: &Call) -> Handled {
+        let unshares = call.args[2] as u32 & libc::CLOSE_RANGE_UNSHARE != 0;
+        if unshares && self.process(call.process).threads.len() > 1 {
+            self.note_refusal(call.host, Refusal::Final, gap_names::clone(libc::CLONE_THREAD));
+            return Err(Errno::ENOSYS);
+        }
+        self.wake_lock_waiters();
         if call.args[2] as u32 & !libc::CLOSE_RANGE_UNSHARE == 0 {
             let range = call.args[0] as u32..=call.args[1] as u32;
             let known = self.process(call.process).descriptors.keys().copied();
@@ -40,13 +52,18 @@ impl World {
             libc::F_DUPFD | libc::F_DUPFD_CLOEXEC => return self.dup(call),
             libc::F_SETLKW => return self.lock_with(call, libc::F_SETLK),
             libc::F_OFD_SETLKW => return self.lock_with(call, libc::F_OFD_SETLK),
-            libc::F_SETFL if call.int(2) & libc::O_ASYNC != 0 => {
-                self.gap(call.host, GapKind::Inexact, "O_ASYNC, whose signals end no wait");
+            libc::F_SETLK | libc::F_OFD_SETLK => {
+                self.wake_lock_waiters();
+                return Ok(Outcome::Pass);
             }
-            libc::F_SETFL => return self.ask_for_direct_io(call).unwrap_or(Ok(Outcome::Pass)),
-            _ => {}
+            libc::F_SETFL => {}
+            _ => return Ok(Outcome::Pass),
         }
-        Ok(Outcome::Pass)
+        if call.int(2) & libc::O_ASYNC != 0 {
+            self.gap(call.host, GapKind::Inexact, "O_ASYNC, whose signals end no wait");
+        }
+        let passed = self.pass_change_of_flags();
+        self.ask_for_direct_io(call).unwrap_or(passed)
     }
 
     pub(super) fn new_socket(&mut self, call: &Call) -> Handled {
@@ -59,7 +76,7 @@ impl World {
             }
             libc::AF_UNIX | libc::AF_NETLINK => Ok(Outcome::Pass),
             family => {
-                self.note_refusal(call.host, Refusal::Final, super::gap_names::family(family));
+                self.note_refusal(call.host, Refusal::Final, gap_names::family(family));
                 Err(Errno::EAFNOSUPPORT)
             }
         }
@@ -67,6 +84,19 @@ impl World {
 
     /// Call whose first argument may be an emulated socket or a real file.
     pub(super) fn use_socket(&mut self, call: &Call) -> Handled {
+        if call.number == libc::SYS_ioctl && call.args[1] as u32 == FIONBIO {
+            return self.pass_change_of_flags();
+        }
+        if call.number == libc::SYS_sendfile && call.is_first {
+            let source = self.file_of(call, call.int(1))?;
+            // The kernel would copy from the real file.
+            if matches!(self.file(source).kind, Kind::Socket(_) | Kind::Random | Kind::Text { .. })
+            {
+                let what = "sendfile from a socket, or from a file of the kernel";
+                self.note_refusal(call.host, Refusal::Final, what);
+                return Err(Errno::EINVAL);
+            }
+        }
         if let Some(socket) = self.socket_of(call, call.int(0)) {
             return self.socket_call(call, socket);
         }
@@ -95,26 +125,42 @@ impl World {
         number: i64,
         args: &[u64],
     ) -> Result<i64, Errno> {
-        let copy = self.copy_descriptor(call, call.int(0))?;
+        let file = self.file_of(call, call.int(0))?;
+        let copy = dup(self.file(file).copy()?)?;
+        let mut args = args.to_vec();
+        let is_displaced = self.is_displaced(call);
+        if is_displaced {
+            args[0] = self.give_descriptor(call, &copy)?;
+        }
         let flags = OFlag::from_bits_retain(fcntl(&copy, FcntlArg::F_GETFL)?);
         fcntl(&copy, FcntlArg::F_SETFL(flags | OFlag::O_NONBLOCK))?;
-        let result = self.execute(call, number, args);
+        let result = self.execute(call, number, &args);
         fcntl(&copy, FcntlArg::F_SETFL(flags))?;
+        if is_displaced {
+            self.execute(call, libc::SYS_close, &args[..1])?;
+        }
         result
+    }
+
+    /// Whether another thread has closed or replaced the descriptor on which a call waits.
+    pub(super) fn is_displaced(&self, call: &Call) -> bool {
+        let descriptors = &self.processes[&call.process].descriptors;
+        self.known_file(call, call.int(0)) != descriptors.get(&call.int(0)).copied()
     }
 
     /// Waits for the real file in the first argument, with its timeout if it is a socket.
     pub(super) fn wait_for_stream(&mut self, call: &Call, events: i16) -> Handled {
         let file = self.file_of(call, call.int(0))?;
+        let is_unlimited = self.remaining(call).is_none();
         let file = self.file(file);
-        if call.is_first && matches!(file.kind, Kind::Stream { is_socket: true }) {
+        if is_unlimited && matches!(file.kind, Kind::Stream { is_socket: true }) {
             let timeout = match events {
                 libc::POLLIN => getsockopt(file.copy()?, sockopt::ReceiveTimeout)?,
                 _ => getsockopt(file.copy()?, sockopt::SendTimeout)?,
             };
             let is_limited = (0..i64::from(i32::MAX)).contains(&timeout.tv_sec());
             self.set_timeout(
-                call,
+                &Call { is_first: true, ..*call },
                 is_limited.then(|| timeout.num_nanoseconds()).filter(|it| *it > 0),
             );
         }

@@ -102,7 +102,7 @@ impl FileStatus {
 }
 
 impl World {
-    pub(super) fn note_write(&mut self, host: HostId, device: u64, inode: u64) {
+    pub(in crate::supervisor) fn note_write(&mut self, host: HostId, device: u64, inode: u64) {
         let time = self.node_time(host, Clock::Wall);
         let FileStatus { own_devices, writes, .. } = &mut self.file_status;
         if writes.len() == ENTRIES_MAX {
@@ -117,8 +117,7 @@ impl World {
             libc::SYS_newfstatat => (call.int(0), call.args[1], call.args[2]),
             _ => (libc::AT_FDCWD, call.args[0], call.args[1]),
         };
-        self.execute_unchanged(call)?;
-        let mut words: [u64; 15] = call.memory.words(at)?;
+        let mut words = self.real_status(call, (folder, path), at)?;
         let mut status = Status {
             device: words[0],
             inode: words[1],
@@ -128,9 +127,43 @@ impl World {
         };
         self.correct_status(call, (folder, path), &mut status)?;
         (words[0], words[1]) = (status.device, status.inode);
-        words[9..]
+        words[9..15]
             .copy_from_slice([status.accessed, status.modified, status.modified].as_flattened());
         call.memory.write_words(at, &words).and(DONE)
+    }
+
+    /// Words of the `struct stat` that the kernel gives. For a descriptor, the supervisor can ask
+    /// in the place of the thread, which saves a stop.
+    fn real_status(
+        &mut self,
+        call: &Call,
+        (folder, path): (i32, u64),
+        at: u64,
+    ) -> Result<[u64; 18], Errno> {
+        let is_of_descriptor = call.number == libc::SYS_fstat
+            || (call.number, call.int(3)) == (libc::SYS_newfstatat, libc::AT_EMPTY_PATH)
+                && folder >= 0
+                && call.memory.bytes(path, 1).is_ok_and(|it| it == [0]);
+        if !is_of_descriptor {
+            self.execute_unchanged(call)?;
+            return call.memory.words(at);
+        }
+        let it = nix::sys::stat::fstat(self.copy_descriptor(call, folder)?)?;
+        let ids = [u64::from(it.st_uid) << 32 | u64::from(it.st_mode), it.st_gid.into()];
+        let sizes = [it.st_size, it.st_blksize, it.st_blocks];
+        let times = [it.st_atime, it.st_atime_nsec, it.st_mtime, it.st_mtime_nsec];
+        let mut words = [0; 18];
+        words[..6].copy_from_slice(&[
+            it.st_dev,
+            it.st_ino,
+            it.st_nlink,
+            ids[0],
+            ids[1],
+            it.st_rdev,
+        ]);
+        words[6..9].copy_from_slice(&sizes.map(|it| it as u64));
+        words[9..13].copy_from_slice(&times.map(|it| it as u64));
+        Ok(words)
     }
 
     pub(super) fn statx(&mut self, call: &Call) -> Handled {

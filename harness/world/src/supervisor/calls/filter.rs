@@ -3,7 +3,10 @@
 use libc::{BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_LD, BPF_RET, sock_filter};
 
 use super::table::{Condition, TABLE, Treatment};
+use crate::supervisor::shortcuts::layout::{AFTER_CALL, CODE, service};
 
+/// Address that the filter sees for the calls of the shortcut.
+const OF_SHORTCUT: u64 = CODE + AFTER_CALL;
 const LOAD: u32 = BPF_LD | BPF_ABS;
 const X86_64: u32 = 0xc000_003e;
 const PASS: sock_filter = statement(BPF_RET, libc::SECCOMP_RET_ALLOW);
@@ -16,6 +19,14 @@ pub(in crate::supervisor) fn filter() -> Vec<sock_filter> {
     for (number, _, treatment) in TABLE {
         let action = match *treatment {
             Treatment::Passed => vec![PASS],
+            Treatment::Emulated(_) if service::of(*number) & service::OF_KERNEL != 0 => vec![
+                statement(LOAD, 8),
+                skip(OF_SHORTCUT as u32, 0, 3),
+                statement(LOAD, 12),
+                skip((OF_SHORTCUT >> 32) as u32, 0, 1),
+                PASS,
+                STOP,
+            ],
             Treatment::Emulated(_) => vec![STOP],
             Treatment::EmulatedIf(Condition { argument, mask, value }, _) => vec![
                 statement(LOAD, 16 + 8 * argument),

@@ -12,6 +12,7 @@ use crate::supervisor::call::{Call, DONE, Handled, Outcome};
 use crate::supervisor::clocks::Deadline;
 use crate::supervisor::proc_files::shared_place;
 use crate::supervisor::refusals::Refusal;
+use crate::supervisor::shortcuts::Waiters;
 use crate::supervisor::waiting::OnSignal;
 
 const ALL_BITS: i32 = -1;
@@ -25,7 +26,10 @@ pub(in crate::supervisor) enum FutexKey {
 
 /// Waiting threads with their bits, oldest first.
 #[derive(Default)]
-pub(in crate::supervisor) struct Futexes(BTreeMap<FutexKey, Vec<(Pid, i32)>>);
+pub(in crate::supervisor) struct Futexes {
+    queues: BTreeMap<FutexKey, Vec<(Pid, i32)>>,
+    summary: Waiters,
+}
 
 impl Futexes {
     pub(in crate::supervisor) fn leave(&mut self, key: FutexKey, thread: Pid) {
@@ -38,10 +42,11 @@ impl Futexes {
         most: i32,
         fits: impl Fn((Pid, i32)) -> bool,
     ) -> Vec<(Pid, i32)> {
-        let Some(queue) = self.0.get_mut(&key) else { return Vec::new() };
-        let taken = queue.extract_if(.., |it| fits(*it)).take(most as usize).collect();
+        let Some(queue) = self.queues.get_mut(&key) else { return Vec::new() };
+        let taken: Vec<_> = queue.extract_if(.., |it| fits(*it)).take(most as usize).collect();
+        taken.iter().for_each(|_| self.summary.note(key, false));
         if queue.is_empty() {
-            self.0.remove(&key);
+            self.queues.remove(&key);
         }
         taken
     }
@@ -56,7 +61,10 @@ fn key_of(call: &Call, argument: usize) -> Result<FutexKey, Errno> {
     if !address.is_multiple_of(4) {
         return Err(Errno::EINVAL);
     }
-    let shared = if is_private(call) { None } else { shared_place(call.thread, address) };
+    let shared = match is_private(call) {
+        true => None,
+        false => call.memory.int(address).map(|_| shared_place(call.thread, address))?,
+    };
     Ok(shared.map_or(FutexKey::Private(call.process, address), FutexKey::Shared))
 }
 
@@ -72,6 +80,9 @@ impl World {
             libc::FUTEX_WAIT_BITSET => return self.futex_wait(call, Some(call.int(5))),
             libc::FUTEX_WAKE => self.futex_wake(key_of(call, 0)?, most, ALL_BITS),
             libc::FUTEX_WAKE_BITSET => self.futex_wake(key_of(call, 0)?, most, call.int(5)),
+            libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE if call.int(2) < 0 || call.int(3) < 0 => {
+                return Err(Errno::EINVAL);
+            }
             libc::FUTEX_CMP_REQUEUE if call.memory.int(call.args[0])? != call.int(5) => {
                 return Err(Errno::EAGAIN);
             }
@@ -113,7 +124,8 @@ impl World {
 
     fn enqueue(&mut self, key: FutexKey, waiter: (Pid, i32)) {
         self.thread(waiter.0).wait.futex = Some(key);
-        self.futexes.0.entry(key).or_default().push(waiter);
+        self.futexes.queues.entry(key).or_default().push(waiter);
+        self.futexes.summary.note(key, true);
     }
 
     fn futex_wake(&mut self, key: FutexKey, most: i32, bits: i32) -> i64 {

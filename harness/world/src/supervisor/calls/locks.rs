@@ -18,22 +18,48 @@ impl World {
     pub(super) fn flock(&mut self, call: &Call) -> Handled {
         match call.int(1) & libc::LOCK_NB {
             0 => self.lock_with(call, call.int(1) | libc::LOCK_NB),
-            _ => Ok(Outcome::Pass),
+            _ => {
+                self.wake_lock_waiters();
+                Ok(Outcome::Pass)
+            }
+        }
+    }
+
+    /// Lets those who wait for the lock of a file try again, after a call that may release one.
+    pub(super) fn wake_lock_waiters(&mut self) {
+        for thread in std::mem::take(&mut self.scheduler.lock_waiters) {
+            if self.threads.get(&thread).is_some_and(|it| it.wait.began.is_some()) {
+                self.wake(thread);
+            }
         }
     }
 
     /// Takes a lock by a command that does not wait.
     pub(super) fn lock_with(&mut self, call: &Call, command: i32) -> Handled {
         match self.execute(call, call.number, &call.args_with(1, command as u64)) {
-            Err(Errno::EAGAIN) => self.try_later(call, OnSignal::Restart),
-            result => result.map(Outcome::Return),
+            Err(Errno::EAGAIN) => {
+                self.scheduler.lock_waiters.insert(call.thread);
+                self.try_later(call, OnSignal::Restart)
+            }
+            result => {
+                self.wake_lock_waiters();
+                result.map(Outcome::Return)
+            }
         }
     }
 
     pub(super) fn use_ipc(&mut self, call: &Call) -> Handled {
-        let handled = self.try_ipc(call);
-        if let Ok(Outcome::Return(_)) = handled {
-            self.serve_ipc_waiters(call);
+        let handled = match call.number {
+            libc::SYS_semctl | libc::SYS_msgctl => {
+                self.execute_unchanged(call).map(Outcome::Return)
+            }
+            _ => self.try_ipc(call),
+        };
+        match handled {
+            Ok(Outcome::Return(_)) => self.serve_ipc_waiters(call),
+            // The object was there when the call began.
+            Err(Errno::EINVAL) if !call.is_first => return Err(Errno::EIDRM),
+            _ => {}
         }
         handled
     }
@@ -42,8 +68,12 @@ impl World {
     /// calls within the one that makes them possible.
     fn serve_ipc_waiters(&mut self, call: &Call) {
         let object = |it: &Call| match it.number {
-            libc::SYS_semop | libc::SYS_semtimedop => Some((it.host, libc::SYS_semget, it.int(0))),
-            libc::SYS_msgsnd | libc::SYS_msgrcv => Some((it.host, libc::SYS_msgget, it.int(0))),
+            libc::SYS_semop | libc::SYS_semtimedop | libc::SYS_semctl => {
+                Some((it.host, libc::SYS_semget, it.int(0)))
+            }
+            libc::SYS_msgsnd | libc::SYS_msgrcv | libc::SYS_msgctl => {
+                Some((it.host, libc::SYS_msgget, it.int(0)))
+            }
             _ => None,
         };
         let others = self.threads.iter().filter(|(id, thread)| {
@@ -64,7 +94,9 @@ impl World {
             libc::SYS_msgrcv => 4,
             _ => return self.semop(call),
         };
-        let args = call.args_with(flags, call.args[flags] | libc::IPC_NOWAIT as u64);
+        // A copy of a message never waits.
+        let hurry = if call.int(flags) & libc::MSG_COPY == 0 { libc::IPC_NOWAIT } else { 0 };
+        let args = call.args_with(flags, call.args[flags] | hurry as u64);
         match self.execute(call, call.number, &args) {
             Err(Errno::EAGAIN | Errno::ENOMSG) if args != call.args => {
                 self.try_later(call, OnSignal::Fail)

@@ -24,6 +24,11 @@ impl World {
     }
 
     pub(super) fn getrandom(&mut self, call: &Call) -> Handled {
+        if call.args[2] as u32 & !(libc::GRND_NONBLOCK | libc::GRND_RANDOM | libc::GRND_INSECURE)
+            != 0
+        {
+            return Err(Errno::EINVAL);
+        }
         self.fill_with_random(call, &Buffers::one(call.args[0], call.args[1] as usize))
     }
 

@@ -28,7 +28,8 @@ impl World {
         if let Some(name) = path.strip_prefix("/sys/") {
             return device_file(name, path);
         }
-        let uptime = self.node_time(call.host, Clock::Monotonic) / SECOND;
+        let now = self.node_time(call.host, Clock::Monotonic);
+        let (uptime, ticks) = (now / SECOND, now % SECOND / CLOCK_TICK);
         let booted =
             (self.clocks.origin(Clock::Wall) - self.clocks.origin(Clock::Monotonic)) / SECOND;
         Some(match path.strip_prefix("/proc/")? {
@@ -36,7 +37,7 @@ impl World {
                 let times = format!("1 0 1 {uptime}00 0 0 0 0 0 0");
                 format!("cpu  {times}\ncpu0 {times}\nctxt 1\nbtime {booted}\nprocesses 1\n")
             }
-            "uptime" => format!("{uptime}.00 {uptime}.00\n"),
+            "uptime" => format!("{uptime}.{ticks:02} {uptime}.{ticks:02}\n"),
             "loadavg" => "0.00 0.00 0.00 1/1 1\n".to_owned(),
             "meminfo" => replace_fields(&read(path)?, |name| match name {
                 "MemTotal" | "CommitLimit" => Some(format!("{} kB", MEMORY >> 10)),
@@ -73,8 +74,15 @@ impl World {
         let (name, id) = (parts.next()?, Pid::from_raw(parts.next()?.parse().ok()?));
         let process = self.threads.get(&id).map(|it| &self.processes[&it.process]);
         // In truth each is stopped by the supervisor.
-        let state = process
-            .map(|it| if it.is_paused || it.is_stopped { "T (stopped)" } else { "S (sleeping)" });
+        let state = process.zip(self.threads.get(&id)).map(|(process, thread)| match thread.call {
+            _ if process.is_paused || process.is_stopped => "T (stopped)",
+            Some(call) if !call.is_first && call.number != libc::SYS_sched_yield => "S (sleeping)",
+            _ => "R (running)",
+        });
+        let busy = self.threads.get(&id).map_or(0, |thread| match path.contains("/task/") {
+            true => thread.busy,
+            false => self.busy_time(thread.process),
+        });
         let started = (self.clocks.origin(Clock::Monotonic) + process.map_or(0, |it| it.started))
             / CLOCK_TICK;
         let (mapped, resident) = PAGES;
@@ -82,12 +90,14 @@ impl World {
             "stat" => {
                 let text = read(path)?;
                 let (name, fields) = text.trim_end().rsplit_once(") ")?;
-                let [started, mapped, resident] =
-                    [started as u64, mapped << 12, resident].map(|it| it.to_string());
+                let [busy, started, mapped, resident] =
+                    [(busy / CLOCK_TICK) as u64, started as u64, mapped << 12, resident]
+                        .map(|it| it.to_string());
                 // The numbers are those of the manual page proc_pid_stat(5).
                 let fields = (3..).zip(fields.split(' ')).map(|(number, real)| match number {
                     3 => state.map_or(real, |it| &it[..1]),
                     4..=6 | 20 | 25..=28 | 38 | 45.. if id.as_raw() != 1 => real,
+                    14 => &busy,
                     22 => &started,
                     23 => &mapped,
                     24 => &resident,

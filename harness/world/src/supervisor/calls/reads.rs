@@ -2,7 +2,6 @@
 
 use libc::{MSG_DONTWAIT, MSG_PEEK, MSG_WAITALL, POLLIN};
 use nix::errno::Errno;
-use nix::fcntl::{FcntlArg, fcntl};
 use nix::sys::socket::{SockType, getsockopt, sockopt};
 use nix::unistd::{Whence, lseek};
 
@@ -35,6 +34,12 @@ pub(super) fn flags_of(call: &Call) -> Option<i32> {
     }
 }
 
+/// Decision for `preadv2` or `pwritev2`, which may ask not to wait.
+pub(super) fn unless_hurried(call: &Call, handled: Handled) -> Handled {
+    let may_wait = call.int(5) & libc::RWF_NOWAIT == 0;
+    if handled == Ok(Outcome::Wait) && !may_wait { Err(Errno::EAGAIN) } else { handled }
+}
+
 impl World {
     pub(super) fn read(&mut self, call: &Call) -> Handled {
         let file = self.file_of(call, call.int(0))?;
@@ -52,7 +57,8 @@ impl World {
 
     pub(super) fn read_at(&mut self, call: &Call) -> Handled {
         if call.number == libc::SYS_preadv2 && call.args[3] == u64::MAX {
-            return self.read(&Call { number: libc::SYS_readv, ..*call });
+            let handled = self.read(&Call { number: libc::SYS_readv, ..*call });
+            return unless_hurried(call, handled);
         }
         let file = self.file_of(call, call.int(0))?;
         match &self.file(file).kind {
@@ -66,16 +72,23 @@ impl World {
     }
 
     fn read_stream(&mut self, call: &Call, file: FileId) -> Handled {
-        let flags = fcntl(self.file(file).copy()?, FcntlArg::F_GETFL)?;
+        let flags = self.file_flags(file)?;
         let returns_at_once = flags & (libc::O_NONBLOCK | libc::O_WRONLY) != 0
             || call.args[2] == 0
             || self.readiness(file, call.thread) & (POLLIN | libc::POLLHUP | libc::POLLERR) != 0;
-        if returns_at_once { Ok(Outcome::Pass) } else { self.wait_for(call, call.int(0), POLLIN) }
+        match returns_at_once {
+            true if self.is_displaced(call) => {
+                self.execute_without_waiting(call, call.number, &call.args).map(Outcome::Return)
+            }
+            true => Ok(Outcome::Pass),
+            false => self.wait_for(call, call.int(0), POLLIN),
+        }
     }
 
     fn read_real_socket(&mut self, call: &Call, file: FileId) -> Handled {
         let flags = flags_of(call).unwrap_or(0);
-        let may_wait = flags & MSG_DONTWAIT == 0 && self.is_blocking(call, call.int(0));
+        let may_wait =
+            flags & MSG_DONTWAIT == 0 && (!call.is_first || self.is_blocking(call, call.int(0)));
         if !may_wait && self.files.in_transit.is_empty() {
             return Ok(Outcome::Pass);
         }

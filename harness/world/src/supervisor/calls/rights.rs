@@ -1,15 +1,23 @@
-//! Emulated sockets that one process passes to another with `SCM_RIGHTS`.
+//! Files that pass with `SCM_RIGHTS`: emulated sockets between processes, and the supervisor's to one.
+
+use std::io::IoSlice;
+use std::os::fd::{AsRawFd, OwnedFd};
 
 use nix::errno::Errno;
+use nix::sys::socket::{ControlMessage, MsgFlags, sendmsg};
 use nix::sys::stat::fstat;
 
 use crate::GapKind;
 use crate::supervisor::World;
 use crate::supervisor::call::Call;
+use crate::supervisor::stops::scratch;
 
 /// Number of sockets on their way, after which the oldest counts as closed.
 const IN_TRANSIT_MAX: usize = 4096;
 const HEADER: usize = size_of::<libc::cmsghdr>();
+/// Words of a `msghdr`, and of the control message with one descriptor that follows it.
+const HEADER_WORDS: usize = 7;
+const CONTROL_WORDS: usize = 3;
 
 /// Descriptors in the control messages of a `sendmsg` or `recvmsg` that has succeeded.
 fn rights_of(call: &Call) -> Result<Vec<i32>, Errno> {
@@ -59,6 +67,33 @@ impl World {
                 self.release_file(file);
             }
         }
+    }
+
+    /// Passes a file to the caller through a pair of sockets, and returns its descriptor there.
+    pub(in crate::supervisor) fn give_descriptor(
+        &mut self,
+        call: &Call,
+        file: &OwnedFd,
+    ) -> Result<u64, Errno> {
+        const WORDS: usize = HEADER_WORDS + CONTROL_WORDS;
+        let at = scratch(&self.thread(call.thread).registers, 8 * WORDS);
+        // Go's stacks are small, so this memory may belong to another goroutine.
+        let saved: [u64; WORDS] = call.memory.words(at)?;
+        let kind = [libc::AF_UNIX as u64, libc::SOCK_DGRAM as u64, 0, at];
+        self.execute(call, libc::SYS_socketpair, &kind)?;
+        let (sender, receiver) = (call.memory.int(at)?, call.memory.int(at + 4)?);
+        let (copy, rights) = (self.copy_descriptor(call, sender)?, [file.as_raw_fd()]);
+        let (data, control) = ([IoSlice::new(&[0])], [ControlMessage::ScmRights(&rights)]);
+        sendmsg::<()>(copy.as_raw_fd(), &data, &control, MsgFlags::empty(), None)?;
+        let control_at = at + 8 * HEADER_WORDS as u64;
+        call.memory.write_words(at, &[0, 0, 0, 0, control_at, 8 * CONTROL_WORDS as u64, 0])?;
+        self.execute(call, libc::SYS_recvmsg, &[receiver as u64, at, 0])?;
+        let given = call.memory.int(control_at + HEADER as u64)?;
+        call.memory.write_words(at, &saved)?;
+        for end in [sender, receiver] {
+            self.execute(call, libc::SYS_close, &[end as u64])?;
+        }
+        Ok(given as u64)
     }
 
     /// Inode of a real socket.

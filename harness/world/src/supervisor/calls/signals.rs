@@ -35,12 +35,24 @@ impl World {
         };
         if self.is_protected(call, process) {
             return Err(Errno::EPERM);
-        } else if self.carry_out_signal(process, signal) {
+        }
+        self.check_right_to_signal(call, process, signal)?;
+        if self.carry_out_signal(process, signal) {
             return DONE;
         }
         self.notice_signal(process, is_thread.then_some(id));
         // The kernel sends it, so that the receiver sees the sender.
         self.execute_unchanged(call).map(Outcome::Return)
+    }
+
+    /// Asks the kernel whether the caller may send a signal that the supervisor carries out.
+    fn check_right_to_signal(&mut self, call: &Call, to: Pid, signal: i32) -> Result<(), Errno> {
+        match signal {
+            libc::SIGKILL | libc::SIGSTOP => {
+                self.execute(call, libc::SYS_kill, &[to.as_raw() as u64, 0]).map(drop)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Whether `process` is the controller, and the caller is not.
@@ -60,13 +72,17 @@ impl World {
             Some(group) => getpgid(Some(**id)) == Ok(group),
             None => process.member.host == call.host && **id != call.process,
         });
-        let members: Vec<_> = members.map(|(id, _)| *id).collect();
+        let mut members: Vec<_> = members.map(|(id, _)| *id).collect();
         if members.is_empty() {
             // A group of zombies still exists.
             return self.execute(call, libc::SYS_kill, &[call.args[0], 0]).map(Outcome::Return);
         }
+        // The caller comes last, because it may end.
+        members.sort_by_key(|id| *id == call.process);
         for id in members {
-            if !self.carry_out_signal(id, signal) {
+            if self.check_right_to_signal(call, id, signal).is_ok()
+                && !self.carry_out_signal(id, signal)
+            {
                 self.notice_signal(id, None);
                 self.execute(call, libc::SYS_kill, &[id.as_raw() as u64, signal as u64])?;
             }
@@ -76,6 +92,9 @@ impl World {
 
     pub(super) fn suspend(&mut self, call: &Call) -> Handled {
         let mask_at = if call.number == libc::SYS_pause { 0 } else { call.args[0] };
+        if call.is_first && call.number == libc::SYS_rt_sigsuspend {
+            call.memory.words::<1>(mask_at)?;
+        }
         self.thread(call.thread).may_have_signal = true;
         self.wait(call, OnSignal::FailWithMask(mask_at))
     }

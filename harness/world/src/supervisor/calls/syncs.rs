@@ -1,6 +1,9 @@
 //! Syncs, and the changes of files that a disk may delay or hold.
 
+use nix::sys::stat::{fstat, stat};
+
 use crate::ids::Time;
+use crate::layout::SHARED_MEMORY;
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, DONE, Handled, Outcome};
 
@@ -23,6 +26,10 @@ impl World {
     fn sync_everything(&mut self, call: &Call, is_on_disk: bool) -> Handled {
         if call.is_first && call.number == libc::SYS_syncfs {
             self.execute(call, libc::SYS_fcntl, &[call.args[0], libc::F_GETFD as u64])?;
+            let device = fstat(self.copy_descriptor(call, call.int(0))?)?.st_dev;
+            if stat(SHARED_MEMORY).is_ok_and(|it| it.st_dev == device) {
+                return DONE;
+            }
         }
         if self.delay(call, self.sync_time(call)) {
             return Ok(Outcome::Wait);
@@ -36,6 +43,12 @@ impl World {
             true => self.disk_call(call),
             false => Ok(Outcome::Pass),
         }
+    }
+
+    /// Whether a sync that begins now takes effect before its duration, instead of after it. It
+    /// then misses what other threads write meanwhile. A disk may do either, and each hides bugs.
+    pub(in crate::supervisor) fn sync_acts_at_once(&self) -> bool {
+        self.seed.child_at("early sync", self.now as u64).random().chance(1, 2)
     }
 
     /// Duration of a sync that begins now: from half to one and a half of the typical one.

@@ -110,11 +110,12 @@ pub(super) const TABLE: &[(i64, &str, Treatment)] = table! {
     // Memory.
     EmulatedIf(IS_MODE_OF_SDK, World::set_mode_of_sdk) => SYS_fchmod;
     EmulatedIf(MAPS_CODE, World::map_code) => SYS_mmap;
-    Emulated(World::use_ipc) => SYS_semop SYS_semtimedop SYS_msgsnd SYS_msgrcv;
+    Emulated(World::use_ipc) => SYS_semop SYS_semtimedop SYS_semctl SYS_msgsnd SYS_msgrcv
+        SYS_msgctl;
     Passed => SYS_mprotect SYS_munmap SYS_brk SYS_mremap SYS_mincore SYS_madvise SYS_mlock
         SYS_mlock2 SYS_munlock SYS_mlockall SYS_munlockall SYS_mseal SYS_remap_file_pages
         SYS_pkey_mprotect SYS_pkey_alloc SYS_pkey_free SYS_process_vm_readv SYS_process_vm_writev
-        SYS_shmget SYS_shmat SYS_shmctl SYS_shmdt SYS_semget SYS_semctl SYS_msgget SYS_msgctl;
+        SYS_shmget SYS_shmat SYS_shmctl SYS_shmdt SYS_semget SYS_msgget;
     Hidden(ENOSYS) => SYS_mbind SYS_set_mempolicy SYS_get_mempolicy SYS_set_mempolicy_home_node
         SYS_migrate_pages SYS_move_pages SYS_process_madvise;
     Refused(ENOSYS) => SYS_userfaultfd SYS_memfd_secret SYS_process_mrelease SYS_mq_open

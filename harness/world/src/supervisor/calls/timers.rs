@@ -94,6 +94,8 @@ impl World {
         let timer = *timers.get(&call.int(0)).ok_or(Errno::EINVAL)?;
         let [_, setting @ .., _, _] = call.args;
         match call.number {
+            libc::SYS_timer_settime if setting[1] == 0 => Err(Errno::EINVAL),
+            libc::SYS_timer_gettime if call.args[1] == 0 => Err(Errno::EFAULT),
             libc::SYS_timer_settime => self.replace_setting(call, timer, setting, 1),
             libc::SYS_timer_gettime => self.report_timer(call, timer, call.args[1], 1),
             libc::SYS_timer_getoverrun => {
@@ -122,6 +124,9 @@ impl World {
         let Kind::Timer(id) = self.file(file).kind else { return Err(Errno::EINVAL) };
         if call.number == libc::SYS_timerfd_gettime {
             return self.report_timer(call, id, call.args[1], 1);
+        }
+        if call.int(1) & !CANCELS != 0 {
+            return Err(Errno::EINVAL);
         }
         let timer = self.timer(id);
         timer.saw_jump = (call.int(1) == CANCELS && timer.clock == Clock::Wall).then_some(false);

@@ -3,7 +3,7 @@
 use libc::POLLOUT;
 use nix::errno::Errno;
 
-use super::reads::{buffers_of, flags_of};
+use super::reads::{buffers_of, flags_of, unless_hurried};
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, Handled, Outcome};
 use crate::supervisor::files::Kind;
@@ -23,7 +23,11 @@ impl World {
         let file = self.file_of(call, call.int(0))?;
         let Kind::Regular { device, inode } = self.file(file).kind else {
             if call.number == libc::SYS_pwritev2 && call.args[3] == u64::MAX {
-                return self.write(&Call { number: libc::SYS_writev, ..*call });
+                let handled = self.write(&Call { number: libc::SYS_writev, ..*call });
+                return match (unless_hurried(call, handled), *self.progress(call)) {
+                    (Err(Errno::EAGAIN), done @ 1..) => Ok(Outcome::Return(done as i64)),
+                    (handled, _) => handled,
+                };
             }
             return Ok(Outcome::Pass);
         };
@@ -38,7 +42,7 @@ impl World {
         // A SIGPIPE stays pending if it is blocked.
         let is_broken = |events: i16| events & (libc::POLLERR | libc::POLLHUP) != 0;
         let may_wait = flags_of(call).unwrap_or(0) & libc::MSG_DONTWAIT == 0
-            && self.is_blocking(call, call.int(0));
+            && (!call.is_first || self.is_blocking(call, call.int(0)));
         if !may_wait && call.number != libc::SYS_sendmsg {
             return Ok(Outcome::Pass);
         }
@@ -88,6 +92,10 @@ impl World {
                 Ok(0) => Ok(Outcome::Return(done as i64)),
                 Ok(more) => {
                     *self.progress(call) += more as usize;
+                    if events == POLLOUT {
+                        // A Unix socket has its whole timeout for each part that it sends.
+                        self.thread(call.thread).wait.deadline = None;
+                    }
                     continue;
                 }
                 Err(Errno::EAGAIN) => self.wait_for_transfer(call, events),

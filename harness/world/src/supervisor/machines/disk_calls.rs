@@ -54,11 +54,12 @@ impl World {
             let mut rest = begun.map_or_else(|| world.begin_on_disk(call, machine), Ok)?;
             if !rest.parts.is_empty() {
                 let delay: Time = rest.parts.iter().map(|it| it.delay.as_nanos() as Time).sum();
-                if !world.delay(call, world.sync_time(call) + delay) {
+                let is_over = !world.delay(call, world.sync_time(call) + delay);
+                if is_over || call.is_first && world.sync_acts_at_once() {
                     world.finish_parts(&mut rest, machine);
                 }
             }
-            if rest.parts.is_empty() {
+            if rest.parts.is_empty() && !world.delay(call, 0) {
                 return rest.result.map(Outcome::Return);
             }
             machine.unfinished.insert(call.thread, rest);

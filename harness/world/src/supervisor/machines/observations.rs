@@ -73,13 +73,22 @@ impl World {
         }
     }
 
+    /// Whether a send would be neither a crash point nor an event now.
+    pub(in crate::supervisor) fn is_quiet_send(&self, from: HostId, to: HostId) -> bool {
+        let machine = self.machines.by_host.get(&from);
+        let last = self.machines.last_bytes.get(&(from, to));
+        let is_recent = last.is_some_and(|last| self.now - last < SILENCE.as_nanos() as Time);
+        (is_recent || !is_between_nodes(from, to))
+            && !machine.is_some_and(|it| it.follower.awaits_send())
+    }
+
     /// Reports a connection that has reached its receiver.
     pub(in crate::supervisor) fn after_accept(&mut self, call: &Call, from: Option<HostId>) {
         from.into_iter().for_each(|from| self.report_send(from, call.host, CONNECTION));
     }
 
     fn report_send(&mut self, from: HostId, to: HostId, label: &str) {
-        if from == to || [from, to].contains(&HostId::CONTROLLER) {
+        if !is_between_nodes(from, to) {
             return;
         }
         if let Some(observer) = &self.machines.observer {
@@ -88,4 +97,8 @@ impl World {
         }
         self.after_event();
     }
+}
+
+fn is_between_nodes(from: HostId, to: HostId) -> bool {
+    from != to && ![from, to].contains(&HostId::CONTROLLER)
 }

@@ -2,25 +2,16 @@
 //! host reaches one whose name says whose it is.
 
 use std::collections::BTreeMap;
-use std::io::IoSlice;
-use std::os::fd::{AsRawFd, OwnedFd};
 
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sched::{CloneFlags, setns};
-use nix::sys::socket::{
-    AddressFamily, ControlMessage, MsgFlags, SockFlag, getsockopt, sendmsg, socket, sockopt,
-};
+use nix::sys::socket::{AddressFamily, SockFlag, getsockopt, socket, sockopt};
 
 use super::NAMES_MAX;
 use crate::HostId;
 use crate::supervisor::World;
 use crate::supervisor::call::Call;
-use crate::supervisor::stops::scratch;
-
-/// Words of a `msghdr`, and of the control message with one descriptor that follows it.
-const HEADER_WORDS: usize = 7;
-const CONTROL_WORDS: usize = 3;
 
 /// Hosts that have bound each name.
 #[derive(Default)]
@@ -73,28 +64,5 @@ impl World {
         self.execute(call, libc::SYS_dup3, &[given, fd, flags])?;
         self.set_descriptor(call.process, call.int(0), None);
         self.execute(call, libc::SYS_close, &[given]).map(drop)
-    }
-
-    /// Passes a file to the caller through a pair of sockets, and returns its descriptor there.
-    fn give_descriptor(&mut self, call: &Call, file: &OwnedFd) -> Result<u64, Errno> {
-        const WORDS: usize = HEADER_WORDS + CONTROL_WORDS;
-        let at = scratch(&self.thread(call.thread).registers, 8 * WORDS);
-        // Go's stacks are small, so this memory may belong to another goroutine.
-        let saved: [u64; WORDS] = call.memory.words(at)?;
-        let kind = [libc::AF_UNIX as u64, libc::SOCK_DGRAM as u64, 0, at];
-        self.execute(call, libc::SYS_socketpair, &kind)?;
-        let (sender, receiver) = (call.memory.int(at)?, call.memory.int(at + 4)?);
-        let (copy, rights) = (self.copy_descriptor(call, sender)?, [file.as_raw_fd()]);
-        let (data, control) = ([IoSlice::new(&[0])], [ControlMessage::ScmRights(&rights)]);
-        sendmsg::<()>(copy.as_raw_fd(), &data, &control, MsgFlags::empty(), None)?;
-        let control_at = at + 8 * HEADER_WORDS as u64;
-        call.memory.write_words(at, &[0, 0, 0, 0, control_at, 8 * CONTROL_WORDS as u64, 0])?;
-        self.execute(call, libc::SYS_recvmsg, &[receiver as u64, at, 0])?;
-        let given = call.memory.int(control_at + size_of::<libc::cmsghdr>() as u64)?;
-        call.memory.write_words(at, &saved)?;
-        for end in [sender, receiver] {
-            self.execute(call, libc::SYS_close, &[end as u64])?;
-        }
-        Ok(given as u64)
     }
 }

@@ -1,12 +1,12 @@
 //! Entries of one host's temporary folder that another host looks for.
 //!
-//! Other clusters share these folders, so a test may rely on that. The borrower gets a hard link, or
-//! a symbolic link to a folder. Only one thread runs, so it is enough to renew the link before each
-//! use.
+//! Other clusters share these folders, so a test may rely on that. Only one thread runs, so a folder
+//! can move to each of its hosts for their turns. Of a file, each has a hard link, which is renewed
+//! before each use.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::os::unix::fs::{MetadataExt, symlink};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::NAMES_MAX;
@@ -21,6 +21,10 @@ pub(super) struct Loans {
     by_entry: BTreeMap<PathBuf, Loan>,
     /// Entries that a node has made for itself, and therefore never borrows.
     own: BTreeSet<(HostId, PathBuf)>,
+    /// Lent entries that were folders at their last use.
+    folders: BTreeSet<PathBuf>,
+    /// Symbolic links that programs have made, with their targets in temporary folders.
+    links: BTreeMap<PathBuf, PathBuf>,
 }
 
 struct Loan {
@@ -32,15 +36,39 @@ struct Loan {
 }
 
 impl Loans {
-    pub(super) const fn new(named: BTreeSet<String>) -> Loans {
-        Loans { named, by_entry: BTreeMap::new(), own: BTreeSet::new() }
+    pub(super) fn new(named: BTreeSet<String>) -> Loans {
+        let (own, folders, links) = (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
+        Loans { named, by_entry: BTreeMap::new(), own, folders, links }
+    }
+
+    /// Host that has the present state of the entry in which a path lies, if these hosts share it.
+    pub(super) fn holder(&self, path: &Path, hosts: [HostId; 2]) -> Option<HostId> {
+        let loan = self.by_entry.get(&entry_of(path)?)?;
+        hosts.iter().all(|it| loan.hosts.contains(it)).then_some(loan.latest)
+    }
+
+    pub(super) fn note_link(&mut self, link: PathBuf, target: PathBuf) {
+        if entry_of(&target).is_some() && self.links.len() < NAMES_MAX {
+            self.links.insert(link, target);
+        }
+    }
+
+    fn is_named(&self, entry: &Path) -> bool {
+        let text = entry.to_string_lossy();
+        self.named.iter().any(|it| text.starts_with(it))
+    }
+
+    /// Whether a node that lacks an entry makes one of its own by this use.
+    fn makes_own(&self, entry: &Path, usage: Use) -> bool {
+        let lender = self.by_entry.get(entry).map(|it| it.lender);
+        let is_of_clients =
+            lender.map_or(exists(HostId::CONTROLLER, entry), |it| it == HostId::CONTROLLER);
+        usage == Use::Replace && !is_of_clients
     }
 
     /// Makes `host` a borrower of an entry that it lacks, if the rules allow that.
     fn join(&mut self, host: HostId, entry: &Path, hosts: u16) -> Option<&mut Loan> {
-        let text = entry.to_string_lossy();
-        let is_free =
-            host == HostId::CONTROLLER || self.named.iter().any(|it| text.starts_with(it));
+        let is_free = host == HostId::CONTROLLER || self.is_named(entry);
         let lends = |lender: &HostId| is_free || *lender == HostId::CONTROLLER;
         if !self.by_entry.contains_key(entry) && self.by_entry.len() < NAMES_MAX {
             let lender = (0..hosts).map(HostId).filter(lends).find(|it| exists(*it, entry))?;
@@ -54,15 +82,35 @@ impl Loans {
 }
 
 impl World {
-    /// Brings the entry in which a path lies to this host, if it is another's and may be lent.
-    pub(super) fn borrow_entry(&mut self, host: HostId, path: &Path, usage: Use) {
-        let Some((folder, rest)) = split_temporary(path) else { return };
-        let Some(entry) = rest.iter().next().map(|it| Path::new(folder).join(it)) else { return };
+    /// Brings the entries to which a path leads to this host, if they are another's and may be lent.
+    pub(super) fn borrow_path(&mut self, host: HostId, path: &Path, usage: Use) {
+        let links = &self.names.loans.links;
+        let ancestors = path.ancestors().take_while(|_| !links.is_empty());
+        if let Some(target) =
+            ancestors.filter_map(|it| links.get(it)).next().and_then(|it| entry_of(it))
+        {
+            self.borrow_entry(host, target, Use::Look);
+        }
+        match (entry_of(path), split_temporary(path)) {
+            (Some(entry), _) if entry == path => self.borrow_entry(host, entry, usage),
+            (Some(entry), _) => self.borrow_entry(host, entry, Use::Look),
+            (None, Some((folder, _))) if usage == Use::List => {
+                let hosts = (0..self.machines.spaces.len() as u16).map(HostId);
+                let entries =
+                    hosts.flat_map(|it| fs::read_dir(temporary_of(it, folder))).flatten().flatten();
+                let names = BTreeSet::from_iter(entries.map(|it| it.file_name()));
+                names.iter().for_each(|name| self.borrow_entry(host, path.join(name), Use::Look));
+            }
+            _ => {}
+        }
+    }
+
+    fn borrow_entry(&mut self, host: HostId, entry: PathBuf, usage: Use) {
         let (loans, hosts) = (&mut self.names.loans, self.machines.spaces.len() as u16);
-        let loan = match loans.by_entry.get_mut(&entry) {
-            Some(loan) if loan.hosts.contains(&host) => Some(loan),
+        let loan = match loans.by_entry.get(&entry) {
+            Some(loan) if loan.hosts.contains(&host) => loans.by_entry.get_mut(&entry),
             _ if exists(host, &entry) || loans.own.contains(&(host, entry.clone())) => None,
-            _ if usage == Use::Replace && path == entry && host != HostId::CONTROLLER => {
+            _ if host != HostId::CONTROLLER && loans.makes_own(&entry, usage) => {
                 if loans.own.len() < NAMES_MAX {
                     loans.own.insert((host, entry));
                 }
@@ -71,8 +119,27 @@ impl World {
             _ => loans.join(host, &entry, hosts),
         };
         let Some(latest) = loan.map(|it| std::mem::replace(&mut it.latest, host)) else { return };
-        if latest != host && renew(&seen_from(latest, &entry), &seen_from(host, &entry)).is_err() {
-            self.shared_gap(host, &format!("{}, which could not be shared", entry.display()));
+        if latest == host {
+            return;
+        }
+        match renew(&seen_from(latest, &entry), &seen_from(host, &entry)) {
+            Ok(true) => _ = loans.folders.insert(entry),
+            Ok(false) => _ = loans.folders.remove(&entry),
+            Err(_) => {
+                self.shared_gap(host, &format!("{}, which could not be shared", entry.display()))
+            }
+        }
+    }
+
+    /// Brings its lent folders to the host that runs next, because its processes may be in them.
+    #[inline]
+    pub(in crate::supervisor) fn fetch_folders(&mut self, host: HostId) {
+        let Loans { folders, by_entry, .. } = &self.names.loans;
+        let is_away = |entry: &&PathBuf| {
+            by_entry[*entry].latest != host && by_entry[*entry].hosts.contains(&host)
+        };
+        for entry in Vec::from_iter(folders.iter().filter(is_away).cloned()) {
+            self.borrow_entry(host, entry, Use::Look);
         }
     }
 
@@ -92,21 +159,28 @@ impl World {
     }
 }
 
+/// Entry of a temporary folder in which a path lies.
+fn entry_of(path: &Path) -> Option<PathBuf> {
+    let (folder, rest) = split_temporary(path)?;
+    Some(Path::new(folder).join(rest.iter().next()?))
+}
+
 fn exists(host: HostId, entry: &Path) -> bool {
     seen_from(host, entry).symlink_metadata().is_ok()
 }
 
-/// Makes `copy` lead to the file at `present`, or removes it if there is none.
-fn renew(present: &Path, copy: &Path) -> std::io::Result<()> {
-    let identity = |path: &Path| path.metadata().ok().map(|it| (it.dev(), it.ino()));
-    if identity(present).is_some() && identity(present) == identity(copy) {
-        return Ok(());
+/// Gives `copy` the state of `present`. Returns whether that is a folder, and has therefore moved.
+fn renew(present: &Path, copy: &Path) -> std::io::Result<bool> {
+    let status = present.symlink_metadata().ok();
+    let inode = |path: &Path| path.symlink_metadata().ok().map(|it| it.ino());
+    if inode(present) == inode(copy) {
+        return Ok(false);
     }
     remove(copy)?;
-    match present.symlink_metadata() {
-        Ok(status) if status.is_dir() => symlink(present, copy),
-        Ok(_) => fs::hard_link(present, copy),
-        Err(_) => Ok(()),
+    match status {
+        Some(status) if status.is_dir() => fs::rename(present, copy).map(|()| true),
+        Some(_) => fs::hard_link(present, copy).map(|()| false),
+        None => Ok(false),
     }
 }
 

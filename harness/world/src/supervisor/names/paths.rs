@@ -16,6 +16,8 @@ const UNIX: [u8; 2] = (libc::AF_UNIX as u16).to_ne_bytes();
 pub(super) enum Use {
     /// The call asks about the file or the folder, but not for its contents.
     Look,
+    /// The call opens a folder.
+    List,
     Read,
     /// The call changes what is there, or creates the file if there is none.
     Change,
@@ -30,7 +32,8 @@ impl Use {
 
     fn of_open(flags: i32) -> Use {
         match flags {
-            _ if flags & (O_DIRECTORY | O_PATH) != 0 => Use::Look,
+            _ if flags & O_PATH != 0 => Use::Look,
+            _ if flags & O_DIRECTORY != 0 => Use::List,
             _ if flags & (O_TRUNC | O_EXCL) == O_TRUNC => Use::Replace,
             _ if flags & (O_ACCMODE | O_CREAT) != 0 => Use::Change,
             _ => Use::Read,

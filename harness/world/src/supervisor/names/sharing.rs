@@ -24,7 +24,10 @@ impl World {
     /// Names a file that one node has changed, and another now uses. The nodes' data and `{shared}`
     /// lie in [`ROOT`].
     pub(super) fn note_user(&mut self, host: HostId, path: &Path, usage: Use) {
-        if host == HostId::CONTROLLER || usage == Use::Look || path.starts_with(ROOT) {
+        if host == HostId::CONTROLLER
+            || matches!(usage, Use::Look | Use::List)
+            || path.starts_with(ROOT)
+        {
             return;
         }
         let writers = &mut self.names.users.writers;
@@ -32,7 +35,7 @@ impl World {
         if usage.changes() && (writers.len() < NAMES_MAX || other.is_some()) {
             writers.insert(path.to_owned(), host);
         }
-        let Some(other) = other.filter(|it| is_one_file(path, [host, *it])) else { return };
+        let Some(other) = other.filter(|it| self.is_one_file(path, [host, *it])) else { return };
         let what = path.display().to_string();
         [other.min(host), other.max(host)]
             .into_iter()
@@ -61,8 +64,8 @@ impl World {
             }
             return None;
         }
-        let other = binders.iter().find(|it| is_one_file(path, [host, **it]))?;
-        Some((path.display().to_string(), *other))
+        let other = binders.to_vec().into_iter().find(|it| self.is_one_file(path, [host, *it]))?;
+        Some((path.display().to_string(), other))
     }
 
     /// Notes a Unix socket by which one host reaches another. No cut affects it.
@@ -73,18 +76,21 @@ impl World {
             self.ending.bypasses.insert(Bypass { path: BypassPath::Unix(name), from, to });
         }
     }
-}
 
-/// Whether a path leads both hosts to the same file, socket or FIFO.
-fn is_one_file(path: &Path, hosts: [HostId; 2]) -> bool {
-    // The supervisor would find its own files behind these.
-    if path.starts_with("/proc") || path.starts_with("/dev") && !path.starts_with(SHARED_MEMORY) {
-        return false;
+    /// Whether a path leads both hosts to the same file, socket or FIFO.
+    fn is_one_file(&self, path: &Path, hosts: [HostId; 2]) -> bool {
+        // The supervisor would find its own files behind these.
+        if path.starts_with("/proc") || path.starts_with("/dev") && !path.starts_with(SHARED_MEMORY)
+        {
+            return false;
+        }
+        let holder = self.names.loans.holder(path, hosts);
+        let [one, other] = hosts.map(|host| {
+            let status = seen_from(holder.unwrap_or(host), path).metadata().ok()?;
+            let kind = status.file_type();
+            (kind.is_file() || kind.is_socket() || kind.is_fifo())
+                .then(|| (status.dev(), status.ino()))
+        });
+        one.is_some() && one == other
     }
-    let [one, other] = hosts.map(|host| {
-        let status = seen_from(host, path).metadata().ok()?;
-        let kind = status.file_type();
-        (kind.is_file() || kind.is_socket() || kind.is_fifo()).then(|| (status.dev(), status.ino()))
-    });
-    one.is_some() && one == other
 }

@@ -14,11 +14,14 @@ const REPORTING_TIME: Nanos = Nanos::from_secs(1);
 pub(super) fn note(gaps: &[Gap], folder: &RunFolder, output: &mut RunOutput) {
     let gaps = &[gaps, &before_fatal_lines(gaps, folder)].concat();
     let leftovers = listed(gaps, GapKind::Leftover, "left by an earlier run with this seed");
-    let remedy = match leftovers {
-        Some(_) => "remove these files, and keep the nodes' files in {data}",
-        None => "try the plan in real time, with `tribunal replay --cluster namespace`",
+    let expired = listed(gaps, GapKind::Expired, "not valid at the world's date");
+    let remedy = match (&leftovers, &expired) {
+        (Some(_), _) => "remove these files, and keep the nodes' files in {data}",
+        (_, Some(_)) => "put the certificate into the system's folder, or name it in an option",
+        _ => "try the plan in real time, with `tribunal replay --cluster namespace`",
     };
-    let inexact = joined([leftovers, listed(gaps, GapKind::Inexact, "may differ from Linux")]);
+    let inexact =
+        joined([leftovers, expired, listed(gaps, GapKind::Inexact, "may differ from Linux")]);
     let kinds = [
         inexact.clone(),
         listed(gaps, GapKind::Shared, "shared by nodes"),
@@ -33,7 +36,7 @@ pub(super) fn note(gaps: &[Gap], folder: &RunFolder, output: &mut RunOutput) {
         let inexact = gaps.iter().filter(|gap| gap.kind == GapKind::Inexact);
         let excuses = inexact
             .flat_map(|gap| [for_hangs(gap, output), for_crashes(gap, output), for_commands(gap)]);
-        let excuses = excuses.chain(gaps.iter().map(for_leftover));
+        let excuses = excuses.chain(gaps.iter().map(for_wrong_file));
         // Without the file, the row alone casts doubt on every violation.
         let noted = folder.note_inexact_calls(excuses.flatten().collect());
         output.harness_errors.extend(noted.err().map(|it| it.to_string()));
@@ -44,10 +47,11 @@ fn joined(texts: impl IntoIterator<Item = Option<String>>) -> Option<String> {
     texts.into_iter().flatten().reduce(|all, next| all + "; " + &next)
 }
 
-/// Excuse for all that a program does after it has read the data of another run.
-fn for_leftover(gap: &Gap) -> Option<Excuse> {
+/// Excuse for all that a program does after it has read another run's data, or an expired
+/// certificate.
+fn for_wrong_file(gap: &Gap) -> Option<Excuse> {
     let excuse = || Excuse::lasting(ExcuseCause::Gap, gap.first, ViolationClass::ALL);
-    (gap.kind == GapKind::Leftover).then(excuse)
+    matches!(gap.kind, GapKind::Leftover | GapKind::Expired).then(excuse)
 }
 
 /// Gaps for the refusals after which a node soon logged a fatal line. The world sees only the end

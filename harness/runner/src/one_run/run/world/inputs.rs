@@ -52,7 +52,7 @@ impl Inputs {
             keeps_timeline: prepared.fitting.timeline.is_some(),
             history_bytes_max,
             check_bytes_max,
-            date: super::named_files::date(prepared),
+            date: super::date::of(prepared),
         }
     }
 

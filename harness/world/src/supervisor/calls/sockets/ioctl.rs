@@ -12,7 +12,6 @@ const SIOCINQ: u32 = 0x541b;
 const SIOCOUTQ: u32 = 0x5411;
 const SIOCOUTQNSD: u32 = 0x894b;
 const SIOCATMARK: u32 = 0x8905;
-const FIONBIO: u32 = 0x5421;
 const FIONCLEX: u32 = 0x5450;
 const FIOCLEX: u32 = 0x5451;
 const FIOASYNC: u32 = 0x5452;
@@ -26,7 +25,7 @@ impl World {
         let socket = self.network.socket(id);
         let is_tcp = socket.protocol == Protocol::Tcp;
         let value = match call.args[1] as u32 {
-            FIONBIO | FIONCLEX | FIOCLEX => return Ok(Outcome::Pass),
+            FIONCLEX | FIOCLEX => return Ok(Outcome::Pass),
             SIOCINQ | SIOCOUTQ | SIOCOUTQNSD if socket.state == State::Listen => Err(Errno::EINVAL),
             SIOCINQ => Ok(socket.unread()),
             SIOCOUTQ => Ok(socket.statistics().unacknowledged),

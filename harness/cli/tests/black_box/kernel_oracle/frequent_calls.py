@@ -1,0 +1,91 @@
+"""Prints what reads, writes and wakes do after so many that a world answers them without a stop."""
+
+import ctypes
+import errno
+import os
+import random
+import select
+import signal
+import socket
+import tempfile
+import threading
+import zlib
+
+LIBC = ctypes.CDLL(None, use_errno=True)
+FUTEX, WAIT, WAKE = 202, 128, 129
+ROOM = ctypes.create_string_buffer(9000)
+CHANCE = random.Random(1)
+
+
+def named(result: int) -> object:
+    return result if result >= 0 else errno.errorcode[ctypes.get_errno()]
+
+
+def read(file: int, length: int) -> object:
+    result = LIBC.read(file, ROOM, length)
+    return named(result), zlib.crc32(ROOM.raw[: max(result, 0)])
+
+
+def connection() -> list[int]:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        ends = [socket.create_connection(server.getsockname()), server.accept()[0]]
+    for end in ends:
+        end.setblocking(False)
+        end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return [end.detach() for end in ends]
+
+
+def mix_calls() -> None:
+    """Uses both ends of a connection, a copy of one, a pipe and a file in a random order."""
+    ends, pipe, events = connection(), os.pipe2(os.O_NONBLOCK), select.epoll()
+    with tempfile.TemporaryFile() as file:
+        readers = [*ends, os.dup(ends[0]), pipe[0], file.fileno()]
+        events.register(ends[0], select.EPOLLIN)
+        events.register(pipe[0], select.EPOLLIN)
+        for _ in range(1500):
+            length, reader = CHANCE.choice([0, 1, 7, 300, 5000]), CHANCE.choice(readers)
+            writer, data = CHANCE.choice([*ends, pipe[1], file.fileno()]), CHANCE.randbytes(length % 4000)
+            seen = [named(LIBC.write(writer, data, len(data))) if CHANCE.random() < 0.4 else None]
+            seen += [read(reader, length), read(reader, 9000), sorted(readers.index(it) for it, _ in events.poll(0))]
+            print(seen)
+
+
+def use_bad_memory() -> None:
+    ours, theirs = connection()
+    for _ in range(40):
+        os.write(theirs, b"abc")
+        print(read(ours, 1), named(LIBC.read(ours, 8, 1)), read(ours, 9))
+
+
+def write_to_closed_pipes() -> None:
+    signals = []
+    signal.signal(signal.SIGPIPE, lambda *_: signals.append(1))
+    reader, writer = os.pipe2(os.O_NONBLOCK)
+    os.close(reader)
+    print({named(LIBC.write(writer, b"a", 1)) for _ in range(40)}, len(signals))
+
+
+def reuse_descriptors() -> None:
+    for _ in range(40):
+        file = os.memfd_create("old")
+        os.write(file, b"old")
+        os.close(file)
+        reader, writer = os.pipe2(os.O_NONBLOCK)
+        print(reader == file, read(reader, 9), named(LIBC.close(reader)), read(reader, 9), named(LIBC.close(writer)))
+
+
+def wake_threads() -> None:
+    word = ctypes.c_int()
+    for count in [0, 1, 2] * 15:
+        waiters = [threading.Thread(target=LIBC.syscall, args=[FUTEX, ctypes.byref(word), WAIT, 0, None]) for _ in range(count)]
+        woken = 0
+        for waiter in waiters:
+            waiter.start()
+        while any(waiter.is_alive() for waiter in waiters):
+            woken += LIBC.syscall(FUTEX, ctypes.byref(word), WAKE, 1)
+        print(woken, LIBC.syscall(FUTEX, ctypes.byref(word), WAKE, 1))
+
+
+# The C library has other code for these calls once a process has had a thread.
+for part in [mix_calls, use_bad_memory, write_to_closed_pipes, reuse_descriptors, wake_threads] * 2:
+    part()
