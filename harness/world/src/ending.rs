@@ -43,7 +43,7 @@ pub struct Ending {
     pub shows_random_numbers: bool,
 }
 
-/// Rests in a row by which the world has slowed one thread.
+/// Dense rests by which the world has slowed one thread.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Delay {
     /// Id of the thread in the world.

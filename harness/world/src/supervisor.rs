@@ -218,6 +218,7 @@ impl World {
 
     fn finish(mut self) -> io::Result<Ending> {
         self.end_watch()?;
+        self.note_leftovers();
         let ending = std::mem::take(&mut self.ending);
         while let Some((&process, _)) = self.processes.last_key_value() {
             self.kill_process(process);

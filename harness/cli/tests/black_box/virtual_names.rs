@@ -118,6 +118,34 @@ fn a_file_of_the_machine_that_two_nodes_use_is_named() {
 }
 
 #[test]
+fn a_lock_of_a_shell_is_one_for_all_nodes() {
+    let script = "print(os.system('exec 9>/tmp/lock; flock -n 9 && (sleep 99 &)') == 0)";
+    let Some(nodes) = Nodes::new(script, "").filter(|_| has_program("flock")) else { return };
+    nodes.run("--seed 1").exits(0);
+    assert_eq!(nodes.printed(), ["True", "False"]);
+}
+
+#[test]
+fn a_file_that_only_another_node_has_is_named() {
+    let script = "path = os.path.join(tempfile.gettempdir(), 'token')
+open(path, 'w') if node == 'n1' else ctypes.CDLL(None).open(path.encode(), 0)";
+    let Some(nodes) = Nodes::new(script, "") else { return };
+    nodes.run("--seed 1").exits(0).prints("refused: /tmp/token of another node");
+}
+
+#[test]
+fn a_folder_of_an_earlier_run_is_named_unless_it_is_removed() {
+    for (start, is_named) in [("", true), ("os.system('rm -rf ' + path); ", false)] {
+        let script =
+            format!("path = f'{{here}}/_{{run}}{{node}}'; {start}os.makedirs(path, exist_ok=True)");
+        let Some(nodes) = Nodes::new(&script, "") else { return };
+        let [first, second] =
+            [(); 2].map(|()| nodes.run("--seed 1").exits(0).stdout.contains("left by"));
+        assert_eq!((first, second), (false, is_named));
+    }
+}
+
+#[test]
 fn the_clients_reach_the_sockets_of_a_node() {
     let names = "names = lambda node: [os.path.join(tempfile.gettempdir(), node), '\\0' + node]\n";
     let script = "servers = [socket.socket(socket.AF_UNIX) for _ in range(2)]

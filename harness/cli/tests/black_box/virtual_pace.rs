@@ -56,6 +56,7 @@ fn the_rests_of_a_thread_that_polls_are_recorded() {
         ("os.read(file, 1)", DelayCause::Polling),
         ("os.access('/none', os.R_OK)", DelayCause::Polling),
         ("os.sched_yield()", DelayCause::Yielding),
+        ("[os.sched_yield() for _ in range(90)]; os.write(file, b'x')", DelayCause::Yielding),
     ] {
         let code = format!(
             "import os, time; {file}; end = time.monotonic() + 3\n\

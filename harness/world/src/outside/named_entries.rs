@@ -11,10 +11,14 @@ pub fn named_entries(text: &str) -> Vec<String> {
     for line in text.lines().filter(|line| !line.trim_start().starts_with('#')) {
         for (at, folder) in TEMPORARY_FOLDERS.iter().flat_map(|it| line.match_indices(it)) {
             let (before, after) = (&line[..at], &line[at + folder.len()..]);
-            let is_below = before.ends_with(|it| is_of_name(it) || "})".contains(it));
+            let follows_flag =
+                before.strip_suffix(char::is_alphabetic).is_some_and(|it| it.ends_with('-'));
+            let is_below =
+                before.ends_with(|it| is_of_name(it) || "})".contains(it)) && !follows_flag;
             if !is_below && !after.starts_with(is_of_name) {
-                let entry =
-                    after.strip_prefix('/').and_then(|it| it.split(|it| !is_of_name(it)).next());
+                let entry = after
+                    .strip_prefix('/')
+                    .and_then(|it| it.trim_start_matches("./").split(|it| !is_of_name(it)).next());
                 all.push(format!("{folder}/{}", entry.unwrap_or_default()));
             }
         }
@@ -31,6 +35,7 @@ mod tests {
         let text = "cat /tmp/certs/ca.pem unix:///var/tmp/a-{node}.sock\n\"/dev/shm/$name\"";
         assert_eq!(named_entries(text), ["/tmp/certs", "/var/tmp/a-", "/dev/shm/"]);
         assert_eq!(named_entries("cd /tmp; ls"), ["/tmp/"]);
+        assert_eq!(named_entries("mysql -S/tmp/./a.sock"), ["/tmp/a.sock"]);
     }
 
     #[test]

@@ -74,8 +74,9 @@ impl World {
         if self.machines.spaces.len() > 1 {
             self.borrow_path(call.host, path, usage);
             self.note_user(call.host, path, usage);
-            self.look_for_leftover(call.host, path, usage);
+            self.look_for_leftover(call, path, usage);
             if usage == Use::Read {
+                self.note_missing(call.host, path);
                 self.check_certificate(call.host, path);
             }
         }

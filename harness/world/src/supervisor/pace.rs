@@ -27,7 +27,7 @@ const REST_MAX: Time = 16 * MILLISECOND;
 const TURN_MAX: u32 = 1_000;
 /// Time for which one thread may stall in one second. More would be a pause.
 const STALLS_MAX: Time = 50 * MILLISECOND;
-/// Sum of rests in a row from which they are a [`Delay`].
+/// Sum of rests from which they are a [`Delay`].
 const DELAY_MIN: Time = 100 * MILLISECOND;
 /// Number of delays that are recorded. Later ones can explain no more than these.
 const DELAYS_MAX: usize = 1_000;
@@ -47,13 +47,13 @@ pub(super) struct Pace {
     paths: [u64; RECENT_PATHS],
     /// Present second, and its stalls in that.
     stalls: (Time, Time),
-    /// Beginning and sum of its rests since it last waited or achieved anything.
+    /// Beginning and sum of its latest rests, which have filled at least half of the time since.
     rests: Option<(Time, Time)>,
 }
 
 impl Pace {
     fn make_progress(&mut self) {
-        (self.fruitless, self.rests) = (0, None);
+        self.fruitless = 0;
     }
 
     fn ask(&mut self) {
@@ -198,7 +198,9 @@ impl World {
     /// Records a rest that the thread has not asked for.
     pub(super) fn note_rest(&mut self, id: Pid, rest: Time, cause: DelayCause) {
         let now = self.now;
-        let (began, sum) = self.thread(id).pace.rests.get_or_insert((now, 0));
+        let rests = &mut self.thread(id).pace.rests;
+        rests.take_if(|(began, sum)| now - *began > 2 * *sum + MILLISECOND);
+        let (began, sum) = rests.get_or_insert((now, 0));
         *sum += rest;
         let (began, sum) = (*began, *sum);
         let lasted = Nanos(sum.unsigned_abs());

@@ -172,6 +172,9 @@ impl World {
     pub(super) fn set_paused(&mut self, id: Pid, is_paused: bool) {
         if let Some(process) = self.processes.get_mut(&id) {
             process.is_paused = is_paused;
+            if is_paused {
+                self.leave_shared_futexes(id);
+            }
             self.wake_ready_threads(id);
         }
     }

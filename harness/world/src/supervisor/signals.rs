@@ -87,6 +87,7 @@ impl World {
                     .creator
                     .filter(|it| self.threads.get(it).is_some_and(|it| it.wait.began.is_some()));
                 creator.into_iter().for_each(|it| self.wake(it));
+                self.leave_shared_futexes(id);
             }
             libc::SIGCONT => {
                 process.is_stopped = false;

@@ -3,20 +3,33 @@
 //! Such a thread sleeps. Soon after others have run, the supervisor steps it through one lap. If it
 //! leaves the cycle there, it runs on.
 
+use std::ops::Range;
+
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 
 use super::World;
 use super::clock_page::SYSCALL;
 use super::memory::Memory;
+use super::signals::bit;
 use super::stops::{Stop, scratch};
 use super::turn::NO_CALL;
 use crate::ids::{MICROSECOND, Time};
+use crate::sys::tracing;
+use crate::trace::mix;
 
 /// Largest number of instructions in a cycle that is recognised.
 const CYCLE_MAX: usize = 300;
 /// Number of times that a cycle must repeat. A counter in memory shows only in the flags.
 const LAPS: usize = 16;
+/// Words of the `xsave` area with the registers of x87 and SSE, and with those of AVX.
+const VECTOR_WORDS: [Range<usize>; 2] = [4..52, 72..tracing::EXTENDED_WORDS];
+/// Signals that a step can cause.
+const SYNCHRONOUS: u64 = bit(libc::SIGTRAP)
+    | bit(libc::SIGSEGV)
+    | bit(libc::SIGBUS)
+    | bit(libc::SIGILL)
+    | bit(libc::SIGFPE);
 const ARITHMETIC_FLAGS: u64 = 0x8d5;
 /// Instruction that would show the flag of single steps to the program.
 const PUSHF: u8 = 0x9c;
@@ -24,9 +37,10 @@ const PUSHF: u8 = 0x9c;
 /// They bound the real time of the steps, and are at most 8 ms together.
 const LAP_DELAY: (Time, Time) = (250 * MICROSECOND, 25 * MICROSECOND);
 
-/// General registers with the flags, floating-point registers, and top of the stack.
+/// General registers with the flags, digest of the floating-point and vector registers, and top of
+/// the stack.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct State([u64; 18], ([u32; 64], [u32; 32]), Option<[u64; 64]>);
+struct State([u64; 18], u64, Option<[u64; 64]>);
 
 /// Cycle of a spinning thread.
 pub(super) struct Spin {
@@ -118,20 +132,21 @@ impl World {
         if before.orig_rax != NO_CALL || code == SYSCALL || code[0] == PUSHF {
             return None;
         }
-        ptrace::step(id, None).ok()?;
+        // The kernel would remove the handler of such a signal if it is blocked.
+        let mask = tracing::swap_signal_mask(id, !SYNCHRONOUS);
+        let stop = ptrace::step(id, None).map(|()| self.await_stop(id));
+        tracing::swap_signal_mask(id, mask);
         // A fault comes again when the thread goes on.
-        (self.await_stop(id) == Stop::Signal(libc::SIGTRAP)).then_some(())?;
+        (stop == Ok(Stop::Signal(libc::SIGTRAP))).then_some(())?;
         let it = ptrace::getregs(id).ok()?;
-        let floats = ptrace::getregset::<ptrace::regset::NT_PRFPREG>(id).ok()?;
+        let extended = tracing::extended_registers(id).ok()?;
+        let vectors =
+            VECTOR_WORDS.iter().flat_map(|it| &extended[it.clone()]).copied().fold(0, mix);
         let flags = it.eflags & ARITHMETIC_FLAGS;
         let registers = [
             it.rip, it.rax, it.rbx, it.rcx, it.rdx, it.rsi, it.rdi, it.rbp, it.rsp, it.r8, it.r9,
             it.r10, it.r11, it.r12, it.r13, it.r14, it.r15, flags,
         ];
-        Some(State(
-            registers,
-            (floats.xmm_space, floats.st_space),
-            Memory(id).words(scratch(&it, 0)).ok(),
-        ))
+        Some(State(registers, vectors, Memory(id).words(scratch(&it, 0)).ok()))
     }
 }

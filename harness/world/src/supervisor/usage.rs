@@ -9,7 +9,7 @@ use tribunal_history::Nanos;
 
 use super::World;
 use super::proc_files::{Activity, Fields};
-use crate::ProcessorUse;
+use crate::{HostId, ProcessorUse};
 
 /// Number of programs that are told apart.
 const PROGRAMS_MAX: usize = 1024;
@@ -40,8 +40,12 @@ impl World {
     pub(super) fn note_usage(&mut self, id: Pid, name: &str) {
         let time = ClockId::pid_cpu_clock_id(id).and_then(ClockId::now).map(Duration::from);
         let (time, process) = (time.unwrap_or_default(), &self.processes[&id]);
+        let is_controller = id == self.first && self.has_controller;
         let program = match self.usage.0.len() {
-            _ if id == self.first && self.has_controller => "the controller".to_owned(),
+            _ if is_controller => "the controller".to_owned(),
+            ..PROGRAMS_MAX if process.member.host == HostId::CONTROLLER => {
+                format!("{name} of the clients")
+            }
             ..PROGRAMS_MAX => format!("{name} on {}", process.member.host),
             _ => "other programs".to_owned(),
         };
@@ -49,7 +53,7 @@ impl World {
             ProcessorUse { program: program.clone(), time: Nanos::ZERO, calls: 0, busiest: None };
         let usage = self.usage.0.entry(program).or_insert(new);
         (usage.time, usage.calls) = (usage.time + time.into(), usage.calls + process.calls);
-        if time >= NOTABLE && process.threads.len() > 1 {
+        if time >= NOTABLE && process.threads.len() > 1 && !is_controller {
             let times =
                 process.threads.iter().filter_map(|it| Some((Activity::of(*it)?.used, *it)));
             let busiest = times.max().map(|(time, thread)| {

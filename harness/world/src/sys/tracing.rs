@@ -100,6 +100,23 @@ fn copy_registers(
         .map(drop)
 }
 
+/// Length of the `xsave` area up to the registers of AVX-512.
+pub(crate) const EXTENDED_WORDS: usize = 336;
+
+/// Beginning of the `xsave` area of a stopped thread, filled up with zeros.
+pub(crate) fn extended_registers(thread: Pid) -> Result<[u64; EXTENDED_WORDS]> {
+    const NT_X86_XSTATE: c_long = 0x202;
+    let mut words = [0; EXTENDED_WORDS];
+    let mut part =
+        libc::iovec { iov_base: words.as_mut_ptr().cast(), iov_len: size_of_val(&words) };
+    let (request, thread) = (libc::PTRACE_GETREGSET as c_long, c_long::from(thread.as_raw()));
+    // SAFETY: the kernel accesses only `part`, and at most as many bytes as `words` has.
+    Errno::result(unsafe {
+        syscall(libc::SYS_ptrace, request, thread, NT_X86_XSTATE, &raw mut part)
+    })?;
+    Ok(words)
+}
+
 /// Replaces the blocked signals of a stopped thread, and returns the old ones.
 pub(crate) fn swap_signal_mask(thread: Pid, mask: u64) -> u64 {
     const GET: c_long = 0x420a;

@@ -368,3 +368,18 @@ def wrong_arguments_of_timers_and_random_bytes_are_refused() -> object:
     timer, room = LIBC.timerfd_create(time.CLOCK_MONOTONIC, 0), ctypes.create_string_buffer(32)
     calls = [(LIBC.timerfd_settime, timer, -1, room, None), (LIBC.getrandom, room, 1, -1), (LIBC.sigsuspend, 8)]
     return [named(function(*arguments)) for function, *arguments in calls]
+
+
+@case
+def a_stopped_process_takes_no_wake() -> object:
+    semaphore, waiters = multiprocessing.Semaphore(0), []
+    for _ in range(2):
+        waiters.append(child(lambda: os._exit(semaphore.acquire(timeout=5))))
+        time.sleep(0.2)
+    os.kill(waiters[0], signal.SIGSTOP)
+    time.sleep(0.2)
+    began = time.monotonic()
+    semaphore.release()
+    seen = status(waiters[1]), time.monotonic() - began < 3
+    os.kill(waiters[0], signal.SIGKILL)
+    return seen, status(waiters[0])

@@ -11,8 +11,11 @@ pub(super) fn rows(trial: &Trial) -> [Row; 3] {
         Row { name, result, found: found.to_owned(), remedy }
     };
     let mut checks = trial.health.iter().chain(&trial.gates);
-    let is_inexact = checks.any(|it| it.kind() == GateKind::CallsFollowed);
+    let is_inexact =
+        checks.any(|it| matches!(it.kind(), GateKind::CallsFollowed | GateKind::Holds));
     let gaps = trial.health_row(GateKind::WorldGaps).map_or("no gaps", |it| &it.figure);
+    let held = trial.health_row(GateKind::Holds).map(|it| format!("; it held {}", it.figure));
+    let gaps = &format!("{gaps}{}", held.unwrap_or_default());
     let repeated = trial.health_row(GateKind::RepeatsExactly);
     let repeats = match repeated.and_then(|it| it.passed) {
         Some(true) => Judged::Ok,

@@ -56,6 +56,11 @@ impl World {
                 self.wake_lock_waiters();
                 return Ok(Outcome::Pass);
             }
+            // The kernel would keep another process waiting in `open`.
+            libc::F_SETLEASE => {
+                self.note_refusal(call.host, Refusal::Final, "a lease on a file");
+                return Err(Errno::EINVAL);
+            }
             libc::F_SETFL => {}
             _ => return Ok(Outcome::Pass),
         }

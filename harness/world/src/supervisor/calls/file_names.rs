@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use libc::{AT_FDCWD, O_CREAT, O_TRUNC};
-use nix::sys::stat::stat;
+use nix::sys::stat::{lstat, stat};
 use tribunal_cluster::assertions::is_assertion_file;
 
 use crate::HostId;
@@ -121,7 +121,10 @@ impl World {
     /// Notes the time of the change that the kernel has made since the last stop.
     pub(in crate::supervisor) fn note_touch(&mut self) {
         let Some(Touch { host, path, effects }) = self.file_status.touch.take() else { return };
-        let file = stat(&path).ok().filter(|it| {
+        let link = lstat(&path)
+            .ok()
+            .filter(|it| it.st_mode & libc::S_IFMT == libc::S_IFLNK && effects == O_CREAT);
+        let file = link.or_else(|| stat(&path).ok()).filter(|it| {
             effects & O_TRUNC != 0 || !self.file_status.knows_write(it.st_dev, it.st_ino)
         });
         let folder = path.parent().filter(|_| effects & O_CREAT != 0).and_then(|it| stat(it).ok());

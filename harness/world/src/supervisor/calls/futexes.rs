@@ -163,6 +163,19 @@ impl World {
         Ok(first + self.futex_wake(key_of(call, 4)?, most, ALL_BITS))
     }
 
+    /// Ends the waits of a process that stops, so that wakes go to other processes. Programs must
+    /// expect such ends, and Linux too takes a stopped thread out of the queue.
+    pub(in crate::supervisor) fn leave_shared_futexes(&mut self, process: Pid) {
+        for id in self.process(process).threads.clone() {
+            if let Some(key) =
+                self.thread(id).wait.futex.take_if(|it| matches!(it, FutexKey::Shared(_)))
+            {
+                self.futexes.leave(key, id);
+                self.wake(id);
+            }
+        }
+    }
+
     /// Wakes those whom the kernel wakes at the end of a thread: it changes the word on which
     /// `pthread_join` waits, and those of robust mutexes.
     pub(in crate::supervisor) fn wake_changed_futexes(&mut self, host: HostId) {

@@ -36,6 +36,10 @@ impl World {
 
     /// Takes a lock by a command that does not wait.
     pub(super) fn lock_with(&mut self, call: &Call, command: i32) -> Handled {
+        self.keep_open(call, call.int(0))?;
+        if self.is_displaced(call) {
+            return Err(Errno::EBADF);
+        }
         match self.execute(call, call.number, &call.args_with(1, command as u64)) {
             Err(Errno::EAGAIN) => {
                 self.scheduler.lock_waiters.insert(call.thread);

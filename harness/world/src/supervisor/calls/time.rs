@@ -51,9 +51,10 @@ impl World {
     pub(super) fn sched_yield(&mut self, call: &Call) -> Handled {
         let thread = self.thread(call.thread);
         thread.pace.yields = thread.pace.yields.saturating_add(call.is_first.into());
-        let span = MICROSECOND << thread.pace.yields.min(10);
-        // The vDSO yields after many readings, for which a real machine needs about as long.
-        if call.is_first && !(VDSO..VDSO + PAGE).contains(&thread.registers.rip) {
+        // The vDSO yields after many readings, and about doubles their time by that.
+        let is_of_clock = (VDSO..VDSO + PAGE).contains(&thread.registers.rip);
+        let span = MICROSECOND << (thread.pace.yields / 4).min(if is_of_clock { 7 } else { 10 });
+        if call.is_first && !is_of_clock {
             self.note_rest(call.thread, span, DelayCause::Yielding);
         }
         if self.delay(call, span) { Ok(Outcome::Wait) } else { DONE }

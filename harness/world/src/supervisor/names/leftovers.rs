@@ -1,7 +1,7 @@
 //! Files of the machine that are named after `{run}`. Worlds with equal seeds have equal names, so
 //! they must not run at the same time, and one may find the files of an earlier one.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -15,8 +15,9 @@ use super::paths::Use;
 use crate::ids::SECOND;
 use crate::layout::{ROOT, run_id, seen_from};
 use crate::supervisor::World;
+use crate::supervisor::call::Call;
 use crate::supervisor::calls::real_time;
-use crate::{GapKind, HostId};
+use crate::{Gap, GapKind};
 
 pub(super) struct Leftovers {
     run_id: String,
@@ -26,17 +27,26 @@ pub(super) struct Leftovers {
     claimed: Option<i64>,
     /// Paths that this world has made.
     made: BTreeSet<PathBuf>,
+    /// Names with the id that programs have used, each with a gap if it was there before and stays.
+    found: BTreeMap<PathBuf, Option<Gap>>,
 }
 
 impl Leftovers {
     pub(super) fn new(seed: Seed, claim: OwnedFd) -> Leftovers {
-        Leftovers { run_id: run_id(seed), claim, claimed: None, made: BTreeSet::new() }
+        Leftovers {
+            run_id: run_id(seed),
+            claim,
+            claimed: None,
+            made: BTreeSet::new(),
+            found: BTreeMap::new(),
+        }
     }
 }
 
 impl World {
     /// Notes a gap if a program opens a file that an earlier run with this seed has left.
-    pub(super) fn look_for_leftover(&mut self, host: HostId, path: &Path, usage: Use) {
+    pub(super) fn look_for_leftover(&mut self, call: &Call, path: &Path, usage: Use) {
+        let host = call.host;
         if !path.to_string_lossy().contains(&self.names.leftovers.run_id) || path.starts_with(ROOT)
         {
             return;
@@ -47,6 +57,7 @@ impl World {
             return;
         }
         let Some(claimed) = self.claim_run_id() else { return };
+        self.note_named_entry(call, path, usage);
         let is_older =
             |it: std::fs::Metadata| it.is_file() && it.ctime() * SECOND + it.ctime_nsec() < claimed;
         let made = &mut self.names.leftovers.made;
@@ -58,6 +69,34 @@ impl World {
                 self.gap(host, GapKind::Leftover, path.display().to_string());
             }
             _ => {}
+        }
+    }
+
+    /// Remembers a file or folder of an earlier run, whose mere presence may mislead a program. That
+    /// ends if the program clears it away.
+    fn note_named_entry(&mut self, call: &Call, path: &Path, usage: Use) {
+        let run_id = &self.names.leftovers.run_id;
+        let Some(entry) =
+            path.ancestors().filter(|it| it.to_string_lossy().contains(run_id)).last()
+        else {
+            return;
+        };
+        let is_there = seen_from(call.host, entry).symlink_metadata().is_ok();
+        let gap = is_there
+            .then(|| self.new_gap(call.host, GapKind::Leftover, entry.display().to_string()));
+        let found = &mut self.names.leftovers.found;
+        if found.len() < NAMES_MAX {
+            let gap = found.entry(entry.to_owned()).or_insert(gap);
+            let clears = usage == Use::Replace && call.number != libc::SYS_bind
+                || call.number == libc::SYS_rmdir;
+            gap.take_if(|_| clears && path == entry);
+        }
+    }
+
+    /// Notes the gaps for those that no program has cleared away.
+    pub(in crate::supervisor) fn note_leftovers(&mut self) {
+        for gap in std::mem::take(&mut self.names.leftovers.found).into_values().flatten() {
+            self.add_gap(gap);
         }
     }
 

@@ -14,6 +14,7 @@ use super::paths::Use;
 use crate::HostId;
 use crate::layout::{SHARED_MEMORY, seen_from, split_temporary, temporary_of};
 use crate::supervisor::World;
+use crate::supervisor::refusals::Refusal;
 
 pub(super) struct Loans {
     /// Beginnings of the entries that the test names.
@@ -59,11 +60,16 @@ impl Loans {
     }
 
     /// Whether a node that lacks an entry makes one of its own by this use.
-    fn makes_own(&self, entry: &Path, usage: Use) -> bool {
+    fn makes_own(&self, entry: &Path, usage: Use, hosts: u16) -> bool {
         let lender = self.by_entry.get(entry).map(|it| it.lender);
         let is_of_clients =
             lender.map_or(exists(HostId::CONTROLLER, entry), |it| it == HostId::CONTROLLER);
-        usage == Use::Replace && !is_of_clients
+        // A shell opens the file of a lock as if to overwrite it.
+        let is_empty = |it: fs::Metadata| it.is_file() && it.len() == 0;
+        let is_lock = |host| seen_from(host, entry).metadata().is_ok_and(is_empty);
+        usage == Use::Replace
+            && !is_of_clients
+            && !(self.is_named(entry) && (1..hosts).map(HostId).any(is_lock))
     }
 
     /// Makes `host` a borrower of an entry that it lacks, if the rules allow that.
@@ -105,12 +111,25 @@ impl World {
         }
     }
 
+    /// Notes a refusal if a node opens a file that only another node has.
+    pub(super) fn note_missing(&mut self, host: HostId, path: &Path) {
+        let is_own =
+            |entry: PathBuf| exists(host, &entry) || self.names.loans.own.contains(&(host, entry));
+        let mut others = (1..self.machines.spaces.len() as u16).map(HostId);
+        if entry_of(path).is_some_and(|it| !is_own(it))
+            && others.any(|it| seen_from(it, path).is_file())
+        {
+            let what = format!("{} of another node, which the test does not name", path.display());
+            self.note_refusal(host, Refusal::Final, what);
+        }
+    }
+
     fn borrow_entry(&mut self, host: HostId, entry: PathBuf, usage: Use) {
         let (loans, hosts) = (&mut self.names.loans, self.machines.spaces.len() as u16);
         let loan = match loans.by_entry.get(&entry) {
             Some(loan) if loan.hosts.contains(&host) => loans.by_entry.get_mut(&entry),
             _ if exists(host, &entry) || loans.own.contains(&(host, entry.clone())) => None,
-            _ if host != HostId::CONTROLLER && loans.makes_own(&entry, usage) => {
+            _ if host != HostId::CONTROLLER && loans.makes_own(&entry, usage, hosts) => {
                 if loans.own.len() < NAMES_MAX {
                     loans.own.insert((host, entry));
                 }
