@@ -41,7 +41,7 @@ class Log:
     """The shared log, and this replica's copy of the state that follows from it."""
 
     def __init__(self, path: str, run: str, node: str) -> None:
-        self.file = os.open(path, os.O_RDWR | os.O_APPEND)
+        self.file = os.open(path, os.O_RDWR | os.O_APPEND | os.O_CREAT)
         self.run, self.node, self.offset = run, node, 0
         self.runs = {run}
         # Nodes that have logged each event.

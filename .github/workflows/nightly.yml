@@ -199,15 +199,15 @@ jobs:
   virtual:
     name: servers in virtual time
     runs-on: ubuntu-latest
-    timeout-minutes: 70
+    timeout-minutes: 130
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - name: run each seed twice
-        timeout-minutes: 60
-        run: exec scripts/nightly/virtual 20 "$NIGHT"
+      - name: run each seed twice, and in namespaces
+        timeout-minutes: 120
+        run: exec scripts/nightly/virtual 10 "$NIGHT"
       - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
         with:

@@ -146,7 +146,7 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
         censuses: BTreeMap::new(),
         page,
         timers: timers::Timers::default(),
-        futexes: calls::Futexes::default(),
+        futexes: calls::Futexes::new(setup.is_controller.then_some(first)),
         files: files::Files::new()?,
         file_status: calls::FileStatus::new(&setup.own_folders)?,
         network: Network::new(setup.seed.child("network")),

@@ -221,6 +221,16 @@ print(os.getcwd(), os.listdir(), os.path.islink('/tmp/spool'))";
 }
 
 #[test]
+fn a_crash_at_the_start_counts_if_another_seed_starts() {
+    let Some(nodes) = Nodes::new("assert node == 'n1' or os.urandom(1)[0] < 128", "") else {
+        return;
+    };
+    let mut runs = (1..=12).map(|seed| nodes.run(&format!("--seed {seed}")));
+    assert!(runs.any(|it| it.stdout.contains("n2 crashes at only some of its starts")));
+    Nodes::new("assert node == 'n1'", "").unwrap().run("--seed 1").exits(3);
+}
+
+#[test]
 fn a_verbose_run_names_the_program_that_computes() {
     let Some(nodes) = Nodes::new("node == 'n2' and sum(range(20_000_000))", "") else { return };
     let ended = nodes.run("--seed 1 -v").exits(0);

@@ -26,6 +26,7 @@ impl World {
     /// Waits for the thread that runs its own code.
     pub(super) fn await_running(&mut self, id: Pid) -> Stop {
         let (mut began, mut awake_at, mut used) = (None, real_time(), None);
+        let mut log_end = shortcuts::log_end();
         let has_spun = self.thread(id).has_spun;
         let mut patience = if has_spun { Duration::ZERO } else { 2 * TICK };
         for look in u64::from(has_spun).. {
@@ -43,6 +44,10 @@ impl World {
                 None if look == 0 || self.thread(id).is_controller => {}
                 None => {
                     let Some(activity) = Activity::of(id) else { continue };
+                    // A call without a stop is a call too.
+                    if std::mem::replace(&mut log_end, shortcuts::log_end()) != log_end {
+                        (began, used, patience) = (None, None, 2 * TICK);
+                    }
                     let spent = activity.used - *began.get_or_insert(activity.used);
                     if !activity.is_asleep {
                         awake_at = real_time();

@@ -49,6 +49,8 @@ pub(super) struct Process {
     pub(super) fault_handler: Option<[u64; 4]>,
     pub(super) may_lack_fault_handler: bool,
     pub(super) patches: Patches,
+    /// Whether it has a seccomp filter of its own, which may forbid the calls of a patch.
+    pub(super) has_filter: bool,
     /// Things that the world has refused it.
     pub(super) refused: BTreeMap<String, Refused>,
 }
@@ -99,6 +101,7 @@ impl World {
             fault_handler: None,
             may_lack_fault_handler: false,
             patches: Patches::default(),
+            has_filter: false,
             refused: BTreeMap::new(),
         };
         Ok(self.processes.entry(id).or_insert(process))
@@ -135,9 +138,11 @@ impl World {
         if let Some(chosen) = chosen.filter(|it| it.host != member.host) {
             self.enter_host(id, chosen.host)?;
         }
-        let patches = self.process(parent).patches.clone();
+        let (patches, has_filter) =
+            (self.process(parent).patches.clone(), self.process(parent).has_filter);
         let child = self.add_process(id, chosen.unwrap_or(member))?;
         (child.creator, child.holds_creator, child.patches) = (Some(creator), is_vfork, patches);
+        child.has_filter = has_filter;
         (child.fault_handler, child.may_lack_fault_handler) =
             (fault_handler, may_lack_fault_handler);
         for (fd, file) in self.process(parent).descriptors.clone() {

@@ -28,9 +28,12 @@ use super::calls::name_of;
 use super::clock_page::SYSCALL;
 use super::files::Kind;
 use super::memory::Memory;
+use super::spins::ARITHMETIC_FLAGS;
 use crate::ids::Time;
 use crate::sys::shortcut::{self, TRIBUNAL_WORLD_SHORTCUT};
 use layout::{AFTER_CALL, AREA, CODE, CODE_SIZE, LOG_END, SAVED, entry, service};
+
+const OVERFLOW_BIT: u32 = 11;
 
 /// State of the offers to the running thread.
 #[derive(Default)]
@@ -72,7 +75,7 @@ fn set_words<const N: usize>(offset: u64, words: [u64; N]) {
 }
 
 /// Offset of the log's next entry.
-fn log_end() -> u64 {
+pub(super) fn log_end() -> u64 {
     words::<1>(LOG_END)[0].wrapping_sub(AREA)
 }
 
@@ -101,8 +104,12 @@ impl World {
             let rip = words::<1>(last.wrapping_add(entry::SITE))[0] + SYSCALL.len() as u64;
             return ptrace::setregs(id, Registers { rip, ..registers }).ok().map(|()| false);
         }
-        let ([rax, rdi, rsi, _, _, rip], [rbx, r12]) = (words(log_end()), words(SAVED));
-        ptrace::setregs(id, Registers { rax, rdi, rsi, rip, rbx, r12, ..registers })
+        let ([rax, rdi, rsi, _, _, rip], [rbx, r12, flags]) = (words(log_end()), words(SAVED));
+        let flags = (flags >> 8 & 0xff | (flags & 1) << OVERFLOW_BIT) & ARITHMETIC_FLAGS;
+        let eflags = registers.eflags & !ARITHMETIC_FLAGS | flags;
+        let process = self.thread(id).process;
+        self.process(process).may_lack_fault_handler = true;
+        ptrace::setregs(id, Registers { rax, rdi, rsi, rip, rbx, r12, eflags, ..registers })
             .ok()
             .map(|()| true)
     }

@@ -30,7 +30,7 @@ const SYNCHRONOUS: u64 = bit(libc::SIGTRAP)
     | bit(libc::SIGBUS)
     | bit(libc::SIGILL)
     | bit(libc::SIGFPE);
-const ARITHMETIC_FLAGS: u64 = 0x8d5;
+pub(super) const ARITHMETIC_FLAGS: u64 = 0x8d5;
 /// Instruction that would show the flag of single steps to the program.
 const PUSHF: u8 = 0x9c;
 /// Time from another thread's turn to the next lap, and further time for each of its instructions.

@@ -2,18 +2,32 @@
 //
 // It begins with the registers of the call, and with the address of the call's `syscall` in r11. It
 // jumps there, or behind it if it has answered. Like that instruction, it destroys rcx and r11.
-// It leaves the stack alone, because Go's have no room.
+// It keeps the flags, on which rustix relies. It leaves the stack alone, because Go's have no room.
+.macro shortcut_restore
+    mov [rcx + {saved} + 24], rax
+    mov rax, [rcx + {saved} + 16]
+    add al, 0x7f                    // overflows if `seto` has stored 1
+    sahf
+    mov rax, [rcx + {saved} + 24]
+    mov rbx, [rcx + {saved}]
+    mov r12, [rcx + {saved} + 8]
+.endm
 .pushsection .rodata.tribunal_world_shortcut, "a"
 .balign 16
 .globl TRIBUNAL_WORLD_SHORTCUT
 TRIBUNAL_WORLD_SHORTCUT:
     movabs rcx, {area}
+    mov [rcx + {saved}], rbx
+    mov [rcx + {saved} + 8], r12
+    mov r12, rax
+    lahf
+    seto al
+    mov [rcx + {saved} + 16], rax
+    mov rax, r12
     cmp qword ptr [rcx + {budget}], 0
     jle .Lshortcut_leave
     cmp rax, {numbers}
     jae .Lshortcut_leave
-    mov [rcx + {saved}], rbx
-    mov [rcx + {saved} + 8], r12
     mov rbx, [rcx + {log_end}]      // the entry, which counts once the log's end has passed it
     mov [rbx + {entry_number}], rax
     mov [rbx + {entry_args}], rdi
@@ -126,9 +140,8 @@ TRIBUNAL_WORLD_SHORTCUT:
 
 .Lshortcut_decline:
     mov rax, [rbx + {entry_number}]
-    mov rbx, [rcx + {saved}]
-    mov r12, [rcx + {saved} + 8]
 .Lshortcut_leave:
+    shortcut_restore
     jmp r11
 
 .Lshortcut_kernel:
@@ -153,13 +166,15 @@ TRIBUNAL_WORLD_SHORTCUT:
     add [rcx + {times} + 8], rax
     mov rax, r12
     cmp r12, {pending}
-    cmove rax, [rbx + {entry_number}]
-    mov rbx, [rcx + {saved}]
-    mov r12, [rcx + {saved} + 8]
-    je .Lshortcut_call
+    je .Lshortcut_prepare_call
+    shortcut_restore
 .Lshortcut_return:
-    add r11, 2
+    lea r11, [r11 + 2]
     jmp r11
+.Lshortcut_prepare_call:
+    mov rax, [rbx + {entry_number}]
+    shortcut_restore
+    jmp .Lshortcut_call
 
 // If a signal follows this call, the supervisor does the rest.
 .org TRIBUNAL_WORLD_SHORTCUT + {after_call} - 2
@@ -172,3 +187,4 @@ TRIBUNAL_WORLD_SHORTCUT:
     jmp .Lshortcut_return
 .org TRIBUNAL_WORLD_SHORTCUT + {size}
 .popsection
+.purgem shortcut_restore

@@ -2,6 +2,7 @@
 
 import ctypes
 import errno
+import mmap
 import os
 import random
 import select
@@ -57,6 +58,16 @@ def use_bad_memory() -> None:
         print(read(ours, 1), named(LIBC.read(ours, 8, 1)), read(ours, 9))
 
 
+def keep_flags() -> None:
+    """The code compares its fourth argument with 1, calls `write`, and returns the flags."""
+    code = mmap.mmap(-1, 4096, prot=mmap.PROT_READ | mmap.PROT_WRITE | mmap.PROT_EXEC, flags=mmap.MAP_PRIVATE)
+    code.write(bytes.fromhex("90" * 16 + "4883f901 b801000000 0f05 9c58 25d5080000 c3"))
+    kind = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_int, ctypes.c_char_p, ctypes.c_long, ctypes.c_long)
+    write = kind(ctypes.addressof(ctypes.c_char.from_buffer(code)))
+    for file in (os.memfd_create("flags"), connection()[0], -1):
+        print([write(file, b"a", 1, value) for value in [0, 1, 2, -(1 << 63)] * 15])
+
+
 def write_to_closed_pipes() -> None:
     signals = []
     signal.signal(signal.SIGPIPE, lambda *_: signals.append(1))
@@ -87,5 +98,5 @@ def wake_threads() -> None:
 
 
 # The C library has other code for these calls once a process has had a thread.
-for part in [mix_calls, use_bad_memory, write_to_closed_pipes, reuse_descriptors, wake_threads] * 2:
+for part in [mix_calls, keep_flags, use_bad_memory, write_to_closed_pipes, reuse_descriptors, wake_threads] * 2:
     part()

@@ -127,20 +127,26 @@ fn repeating(
     let patience =
         if question == Question::Recovery { Patience::Extended } else { Patience::Planned };
     let (reason, mut runs) = (question.reason(&prepared), vec![first]);
-    // In a virtual world, only a run with more time differs from the one before.
+    // In a virtual world, only more time or another seed makes a run differ from the one before.
     let most = match question {
         _ if !prepared.cluster.is_virtual() => REPETITIONS_MAX,
         Question::Recovery => 1,
-        Question::Stall | Question::Start => return Ok(runs.remove(0)),
+        Question::Start => REPETITIONS_MAX,
+        Question::Stall => return Ok(runs.remove(0)),
     };
     let mut is_answered = false;
     while !is_answered && runs.len() <= most && !interrupts.is_interrupted() {
         context.say(format!("repeating the run ({} of at most {most}): {reason}", runs.len()));
+        let mut next = prepared.clone();
+        if question == Question::Start && prepared.cluster.is_virtual() {
+            let seed = prepared.plan.seed.child_at("start", runs.len() as u64);
+            next.fitting.test.timing.branch(Nanos::ZERO, seed);
+        }
         // After a known crash the repetition counts, so its own questions need answers.
         let again = if question == Question::Start && has_entries(&prepared) {
-            repeating(prepared.clone(), settings, &[Question::Stall, Question::Recovery])
+            repeating(next, settings, &[Question::Stall, Question::Recovery])
         } else {
-            attempt_once(prepared.clone(), settings, patience)
+            attempt_once(next, settings, patience)
         };
         match again {
             Ok(again) => {

@@ -119,11 +119,17 @@ impl World {
         }
     }
 
+    pub(super) fn seccomp(&mut self, call: &Call) -> Handled {
+        self.process(call.process).has_filter = true;
+        Ok(Outcome::Pass)
+    }
+
     pub(super) fn prctl(&mut self, call: &Call) -> Handled {
         let orphan_signal = &mut self.process(call.process).orphan_signal;
         match call.int(0) {
             libc::PR_SET_PDEATHSIG if call.args[1] <= 64 => *orphan_signal = call.int(1),
             libc::PR_GET_PDEATHSIG => call.memory.write_int(call.args[1], *orphan_signal)?,
+            libc::PR_SET_SECCOMP => return self.seccomp(call),
             PR_GET_AUXV => return self.get_auxiliary_vector(call),
             libc::PR_SET_TSC => return self.refuse(call, Errno::EPERM),
             _ => return Ok(Outcome::Pass),

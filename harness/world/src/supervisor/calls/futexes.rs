@@ -25,13 +25,16 @@ pub(in crate::supervisor) enum FutexKey {
 }
 
 /// Waiting threads with their bits, oldest first.
-#[derive(Default)]
 pub(in crate::supervisor) struct Futexes {
     queues: BTreeMap<FutexKey, Vec<(Pid, i32)>>,
-    summary: Waiters,
+    pub(in crate::supervisor) summary: Waiters,
 }
 
 impl Futexes {
+    pub(in crate::supervisor) fn new(controller: Option<Pid>) -> Futexes {
+        Futexes { queues: BTreeMap::new(), summary: Waiters::new(controller) }
+    }
+
     pub(in crate::supervisor) fn leave(&mut self, key: FutexKey, thread: Pid) {
         self.take(key, 1, |it| it.0 == thread);
     }

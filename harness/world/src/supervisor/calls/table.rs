@@ -139,7 +139,8 @@ pub(super) const TABLE: &[(i64, &str, Treatment)] = table! {
     Emulated(World::unshare) => SYS_unshare;
     Emulated(World::getppid) => SYS_getppid;
     Emulated(World::prctl) => SYS_prctl;
-    Passed => SYS_exit_group SYS_arch_prctl SYS_personality SYS_seccomp SYS_pidfd_open SYS_kcmp
+    Emulated(World::seccomp) => SYS_seccomp;
+    Passed => SYS_exit_group SYS_arch_prctl SYS_personality SYS_pidfd_open SYS_kcmp
         SYS_getpid SYS_gettid SYS_getpgrp SYS_getpgid SYS_setpgid SYS_getsid SYS_setsid SYS_getuid
         SYS_geteuid SYS_getresuid SYS_setuid SYS_setreuid SYS_setresuid SYS_setfsuid SYS_getgid
         SYS_getegid SYS_getresgid SYS_setgid SYS_setregid SYS_setresgid SYS_setfsgid SYS_getgroups

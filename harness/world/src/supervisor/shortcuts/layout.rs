@@ -5,9 +5,9 @@ use crate::supervisor::clock_page::{PAGE, VDSO};
 
 /// Address of the code.
 pub(crate) const CODE: u64 = VDSO + PAGE;
-pub(crate) const CODE_SIZE: usize = 0x340;
+pub(crate) const CODE_SIZE: usize = 0x3c0;
 /// Position in the code after its own `syscall`, which the filter leaves to the kernel.
-pub(crate) const AFTER_CALL: u64 = 0x302;
+pub(crate) const AFTER_CALL: u64 = 0x382;
 pub(crate) const AREA: u64 = CODE + PAGE;
 
 /// Number of calls that the thread may still make without a stop.
@@ -18,7 +18,7 @@ pub(crate) const COST: u64 = 8;
 pub(crate) const SALT: u64 = 16;
 /// Address of the next entry of the log.
 pub(crate) const LOG_END: u64 = 24;
-/// The thread's `rbx` and `r12`, while the code uses these.
+/// The thread's `rbx` and `r12`, its flags as `lahf` and `seto` give them, and a spare word.
 pub(crate) const SAVED: u64 = 32;
 /// Offers for descriptors. One for descriptor -1 ends the list.
 pub(crate) const OFFERS: u64 = 64;

@@ -5,7 +5,7 @@ use nix::unistd::Pid;
 use super::layout::{
     AREA, BUDGET, BUDGET_MAX, LOG, OFFERS, OFFERS_MAX, RECEIVED, RECEIVED_MAX, offer, service,
 };
-use super::{Shortcuts, set_words, waiters};
+use super::{Shortcuts, set_words};
 use crate::HostId;
 use crate::network::SocketId;
 use crate::supervisor::World;
@@ -60,7 +60,10 @@ impl World {
             (offered[count], count) = (Some(file), count + 1);
         }
         set_words(OFFERS + count as u64 * offer::SIZE, [u64::MAX]);
-        set_words(BUDGET, [budget, cost as u64, waiters::salt(process).unwrap_or(0), AREA + LOG]);
+        set_words(
+            BUDGET,
+            [budget, cost as u64, self.futexes.summary.salt(process).unwrap_or(0), AREA + LOG],
+        );
         self.shortcuts = Shortcuts { budget, cost, next: LOG, ..Shortcuts::default() };
     }
 

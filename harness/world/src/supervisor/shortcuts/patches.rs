@@ -75,7 +75,7 @@ impl World {
         let site = self.thread(call.thread).registers.rip - SYSCALL.len() as u64;
         let process = self.process(call.process);
         let stops = &mut process.patches.stops;
-        if process.holds_creator || stops.len() == SITES_MAX {
+        if process.holds_creator || process.has_filter || stops.len() == SITES_MAX {
             return;
         }
         let count = stops.entry(site).or_default();
