@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::UNIX_EPOCH;
 
 use crate::support::{Ended, Tribunal, has_program};
 use crate::virtual_world::has_worlds;
@@ -188,12 +189,13 @@ const VALIDITY: &str = "\x30\x1e\x17\x0d200304050000Z\x17\x0d291231000000Z";
 
 #[test]
 fn the_date_follows_a_certificate_also_in_a_replay() {
-    let Some(nodes) = Nodes::new("print(time.strftime('%F %H'))", "") else { return };
+    let Some(nodes) = Nodes::new("print(int(time.time()))", "") else { return };
     nodes.run("--seed 1").exits(0);
-    assert_eq!(nodes.printed()[0], "2030-01-01 00");
+    assert_eq!(nodes.printed()[0], "1893456000");
     let path = nodes.0.file(".ca.der", VALIDITY);
     nodes.run("--seed 1").exits(0);
-    assert_eq!(nodes.printed()[0], "2020-03-04 06");
+    let now = UNIX_EPOCH.elapsed().unwrap().as_secs();
+    assert!((now..now + 2 * 86_400).contains(&nodes.printed()[0].parse().unwrap()));
     fs::remove_file(&path).unwrap();
     nodes.0.call(&["replay", "--system", path.parent().unwrap().to_str().unwrap()]).exits(0);
 }

@@ -75,7 +75,8 @@ impl World {
             self.borrow_path(call.host, path, usage);
             self.note_user(call.host, path, usage);
             self.look_for_leftover(call, path, usage);
-            if usage == Use::Read {
+            // The controller reads all files of the folder for its digest.
+            if usage == Use::Read && call.process != self.first {
                 self.note_missing(call.host, path);
                 self.check_certificate(call.host, path);
             }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
@@ -15,13 +14,14 @@ use crate::one_run::plan::PreparedTest;
 const ENTRIES_MAX: usize = 1_000;
 const HOUR: u64 = 3_600;
 const DAY: u64 = 24 * HOUR;
-/// Time for which a certificate whose dates are encrypted is taken to be valid after its writing.
+/// Time for which a certificate whose dates are encrypted is taken to stay valid.
 const ASSUMED_LIFE: u64 = 30 * DAY;
 /// Least distance of a world's date from the real one, by which it tells their stamps on files apart.
 const DISTANCE_MIN: u64 = 2 * HOUR;
 
 /// Seconds since 1970 at which the world begins; `None` if the usual date will do.
 pub(super) fn of(prepared: &PreparedTest) -> Option<u32> {
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
     let texts = named_files::texts(prepared);
     let mut spans = Vec::from_iter(texts.iter().flat_map(|text| validities(text.as_bytes())));
     for path in candidates(prepared, &texts) {
@@ -32,11 +32,10 @@ pub(super) fn of(prepared: &PreparedTest) -> Option<u32> {
             .is_some_and(|it| it == "p12" || it == "pfx" || it == "jks" || it == "keystore")
             && validities(&bytes).is_empty()
         {
-            let written = path.metadata().map_or(0, |it| it.mtime().unsigned_abs());
-            spans.push(written..=written + ASSUMED_LIFE);
+            spans.push(now..=now + ASSUMED_LIFE);
         }
     }
-    choose(spans, UNIX_EPOCH.elapsed().unwrap_or_default().as_secs())
+    choose(&spans, now)
 }
 
 /// Paths that the test names in any way, and what lies one level below them and its folder's entries.
@@ -59,42 +58,41 @@ fn candidates(prepared: &PreparedTest, texts: &[String]) -> BTreeSet<PathBuf> {
     all.iter().flat_map(entries).chain(all.iter().cloned()).collect()
 }
 
-/// The usual date if all certificates are valid then. Otherwise the hour after the newest begins.
-fn choose(mut spans: Vec<RangeInclusive<u64>>, now: u64) -> Option<u32> {
-    // The others are wrong on every cluster, perhaps on purpose.
-    spans.retain(|it| it.contains(&now));
-    let usual = u64::from(WorldOptions::USUAL_DATE);
-    if spans.iter().all(|it| it.contains(&usual) && it.contains(&(usual + DAY))) {
-        return None;
-    }
-    let date = (spans.iter().map(|it| *it.start()).max()? / HOUR + 1) * HOUR;
-    let mut later = (date..).step_by(HOUR as usize);
-    later.find(|it| it.abs_diff(now) >= DISTANCE_MIN)?.try_into().ok()
+/// First date at which most certificates are as valid, or as invalid, as they are today. A date
+/// before the present comes last, because the machine's files would then be from the future.
+fn choose(spans: &[RangeInclusive<u64>], now: u64) -> Option<u32> {
+    let (usual, earliest) = (u64::from(WorldOptions::USUAL_DATE), now + DISTANCE_MIN);
+    let dates = [usual, earliest.next_multiple_of(DAY), earliest, now.saturating_sub(DISTANCE_MIN)];
+    let differing =
+        |date: &u64| spans.iter().filter(|it| it.contains(date) != it.contains(&now)).count();
+    dates.into_iter().min_by_key(differing).filter(|it| *it != usual)?.try_into().ok()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const START: u64 = 1_800_000_000;
+    const MIDNIGHT: u64 = 20_000 * DAY;
+    const NOW: u64 = MIDNIGHT - 9 * HOUR;
 
-    fn date(days: u64, now: u64) -> Option<u64> {
-        let authority = START - 900 * DAY..=START + 9_000 * DAY;
-        choose(vec![authority, START + 60..=START + days * DAY], now).map(u64::from)
+    fn date(span: RangeInclusive<u64>) -> Option<u64> {
+        choose(&[NOW - 900 * DAY..=NOW + 9_000 * DAY, span], NOW).map(u64::from)
     }
 
     #[test]
-    fn the_date_follows_the_newest_certificate() {
-        assert_eq!([date(30, START + DAY), date(30, START + 9 * DAY)], [Some(START + HOUR); 2]);
+    fn the_date_is_one_at_which_the_certificates_are_valid() {
+        assert_eq!(date(NOW - DAY..=NOW + 30 * DAY), Some(MIDNIGHT));
+        assert_eq!(date(NOW - HOUR..=NOW + 3 * HOUR), Some(NOW + DISTANCE_MIN));
+        assert_eq!(date(NOW - DAY..=NOW + HOUR), Some(NOW - DISTANCE_MIN));
     }
 
     #[test]
-    fn the_date_avoids_the_present() {
-        assert_eq!(date(1, START + 90), Some(START + 3 * HOUR));
+    fn a_certificate_of_the_future_stays_invalid() {
+        assert_eq!(date(NOW + 9 * DAY..=NOW + 9_000 * DAY), Some(MIDNIGHT));
     }
 
     #[test]
     fn lasting_and_expired_certificates_keep_the_usual_date() {
-        assert_eq!([date(3_650, START + DAY), date(30, START + 31 * DAY)], [None; 2]);
+        assert_eq!([date(NOW..=NOW + 9_000 * DAY), date(NOW - 9 * DAY..=NOW - DAY)], [None; 2]);
     }
 }

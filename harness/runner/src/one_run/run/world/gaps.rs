@@ -17,7 +17,7 @@ pub(super) fn note(gaps: &[Gap], folder: &RunFolder, output: &mut RunOutput) {
     let expired = listed(gaps, GapKind::Expired, "not valid at the world's date");
     let remedy = match (&leftovers, &expired) {
         (Some(_), _) => "remove these files, and keep the nodes' files in {data}",
-        (_, Some(_)) => "put the certificate into the system's folder, or name it in an option",
+        (_, Some(_)) => "make the certificate last a day, and name it in an option",
         _ => "try the plan in real time, with `tribunal replay --cluster namespace`",
     };
     let inexact =
