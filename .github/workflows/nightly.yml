@@ -199,14 +199,14 @@ jobs:
   virtual:
     name: servers in virtual time
     runs-on: ubuntu-latest
-    timeout-minutes: 130
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - name: run each seed twice, and in namespaces
-        timeout-minutes: 120
+        timeout-minutes: 110
         run: exec scripts/nightly/virtual 10 "$NIGHT"
       - uses: actions/upload-artifact@v7
         if: ${{ failure() }}

@@ -39,7 +39,8 @@ pub struct Ending {
     pub usage: Vec<ProcessorUse>,
     /// Real processor time of the supervisor.
     pub supervisor_time: Nanos,
-    /// Whether the machine's processor cannot trap `cpuid`, so that programs find its random numbers.
+    /// Whether the machine's processor cannot trap `cpuid`, so that programs find its random
+    /// numbers.
     pub shows_random_numbers: bool,
 }
 

@@ -68,6 +68,8 @@ pub struct Standstill {
     pub is_compared: bool,
     /// Thread in whose call the world stands, and the name of the call.
     pub caller: Option<(i32, String)>,
+    /// Whether that call has taken a shortcut, so that its thread stands at a later one.
+    pub has_run_on: bool,
     /// Processes of nodes and clients.
     pub processes: Vec<StoppedProcess>,
     /// Errors in copying the data of nodes.

@@ -213,7 +213,8 @@ fn a_certificate_that_expires_only_in_the_world_is_named() {
 #[test]
 fn a_lent_folder_behaves_like_one_of_its_own() {
     let script = "
-if node == 'n1': os.mkdir('/tmp/spool'); os.chdir('/tmp/spool'); open('/tmp/dump-n1', 'w'); time.sleep(3)
+if node == 'n1':
+    os.mkdir('/tmp/spool'); os.chdir('/tmp/spool'); open('/tmp/dump-n1', 'w'); time.sleep(3)
 else: open('/tmp/new', 'w'); os.rename('/tmp/new', '/tmp/spool/mail'); os.chdir('/tmp/spool')
 print(os.getcwd(), os.listdir(), os.path.islink('/tmp/spool'))";
     let client = "assert 'dump-n1' in os.listdir(tempfile.gettempdir())";

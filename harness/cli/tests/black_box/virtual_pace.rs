@@ -33,7 +33,8 @@ fn most_reads_of_a_file_do_not_stop() {
 #[test]
 fn a_waiter_gets_a_lock_that_is_free_for_a_moment() {
     let code = "import fcntl, os, time
-open('/tmp/lock', 'w'); is_child = os.fork() == 0; file = open('/tmp/lock'); began = time.monotonic()
+open('/tmp/lock', 'w'); is_child = os.fork() == 0; file = open('/tmp/lock')
+began = time.monotonic()
 for _ in range(2000 if is_child else 50):
     fcntl.flock(file, fcntl.LOCK_EX); is_child and time.sleep(0.005)
     fcntl.flock(file, fcntl.LOCK_UN); time.sleep(0.0002)

@@ -1,6 +1,7 @@
 //! Single programs in a virtual world: time, chance, and programs that misbehave.
 
 use std::process::Command;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tribunal_world::{Ending, GapKind};
 
@@ -60,7 +61,8 @@ fn refused_and_unlisted_calls_fail_and_are_named() {
 #[test]
 fn a_gap_is_named_in_words() {
     let code = "import socket as s
-for ask in (lambda: s.socket(proto=262), lambda: s.socket(17), lambda: s.socket().getsockopt(6, 36)):
+option = lambda: s.socket().getsockopt(6, 36)
+for ask in (lambda: s.socket(proto=262), lambda: s.socket(17), option):
     try: ask()
     except OSError: pass";
     let Some((_, ending)) = python(code) else { return };
@@ -82,6 +84,17 @@ fn a_file_ages_from_its_last_change() {
         for name in a b c; do date -ur $name +%M; done";
     let Some((output, _)) = inside(&["sh", "-c", script]) else { return };
     assert_eq!(output, "00\n01\n00\n");
+}
+
+#[test]
+fn a_copy_keeps_the_time_of_a_file_that_was_just_written() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let written = SystemTime::now() - Duration::from_secs(30);
+    file.as_file().set_modified(written).unwrap();
+    let (script, path) =
+        ("cd $(mktemp -d); cp -p $0 a; date -r a +%s", file.path().to_str().unwrap());
+    let Some((output, _)) = inside(&["sh", "-c", script, path]) else { return };
+    assert_eq!(output.trim(), written.duration_since(UNIX_EPOCH).unwrap().as_secs().to_string());
 }
 
 #[test]

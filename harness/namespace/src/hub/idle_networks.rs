@@ -53,7 +53,8 @@ impl IdleNetworks {
 
 fn enter_new() -> Result<(OwnedFd, Devices), Refusal> {
     unshare(CloneFlags::CLONE_NEWNET).map_err(Step::Namespace("net").failed())?;
-    // An address of IPv6 would send packets, and become valid a second later. The kernel may lack it.
+    // An address of IPv6 would send packets, and become valid a second later. The kernel may lack
+    // it.
     let _ = std::fs::write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");
     Ok((own_namespace("net")?, Devices::with_loopback()?))
 }

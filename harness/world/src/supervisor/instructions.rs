@@ -45,8 +45,8 @@ impl Processor {
     }
 }
 
-/// Whether a program or library takes `std::random_device` from libstdc++, which uses the processor's
-/// random numbers if `cpuid` shows them.
+/// Whether a program or library takes `std::random_device` from libstdc++, which uses the
+/// processor's random numbers if `cpuid` shows them.
 pub(super) fn imports_random_device(path: &Path) -> bool {
     let mut names = Vec::new();
     let _ = File::open(path).and_then(|it| it.take(IMPORTS_END_MAX).read_to_end(&mut names));

@@ -48,6 +48,12 @@ pub(super) struct Shortcuts {
     pub(super) must_wait: bool,
 }
 
+impl Shortcuts {
+    pub(super) const fn are_offered(&self) -> bool {
+        self.budget > 0
+    }
+}
+
 /// Adds the code and its memory to the file that every process maps.
 pub(super) fn install(file: &File) -> std::io::Result<()> {
     shortcut::map(file)?;
@@ -80,10 +86,10 @@ pub(super) fn log_end() -> u64 {
 }
 
 impl World {
-    /// Ends the offers to a thread that has stopped. Returns the time that its calls have taken, and
-    /// whether its signal is only a fault of the shortcut's code.
+    /// Ends the offers to a thread that has stopped. Returns the time that its calls have taken,
+    /// and whether its signal is only a fault of the shortcut's code.
     pub(super) fn end_shortcuts(&mut self, id: Pid, has_signal: bool) -> (Time, bool) {
-        if self.shortcuts.budget == 0 {
+        if !self.shortcuts.are_offered() {
             return (0, false);
         }
         let is_undone = has_signal && self.leave_code(id) == Some(true);

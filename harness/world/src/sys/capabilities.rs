@@ -8,7 +8,8 @@ pub(crate) const CAP_SYS_CHROOT: c_ulong = 18;
 pub(crate) const CAP_SYS_PTRACE: c_ulong = 19;
 pub(crate) const CAP_SYS_ADMIN: c_ulong = 21;
 
-/// Gives the next program one of these capabilities in this user namespace, also if it is not root's.
+/// Gives the next program one of these capabilities in this user namespace, also if it is not
+/// root's.
 pub(crate) fn pass_on(capability: c_ulong) -> nix::Result<()> {
     // Each half has the effective, the permitted and the inheritable bits.
     let (mut header, mut halves) = ([VERSION_3, 0], [[0_u32; 3]; 2]);

@@ -45,9 +45,16 @@ def mix_calls() -> None:
         events.register(pipe[0], select.EPOLLIN)
         for _ in range(1500):
             length, reader = CHANCE.choice([0, 1, 7, 300, 5000]), CHANCE.choice(readers)
-            writer, data = CHANCE.choice([*ends, pipe[1], file.fileno()]), CHANCE.randbytes(length % 4000)
+            writer, data = (
+                CHANCE.choice([*ends, pipe[1], file.fileno()]),
+                CHANCE.randbytes(length % 4000),
+            )
             seen = [named(LIBC.write(writer, data, len(data))) if CHANCE.random() < 0.4 else None]
-            seen += [read(reader, length), read(reader, 9000), sorted(readers.index(it) for it, _ in events.poll(0))]
+            seen += [
+                read(reader, length),
+                read(reader, 9000),
+                sorted(readers.index(it) for it, _ in events.poll(0)),
+            ]
             print(seen)
 
 
@@ -60,9 +67,13 @@ def use_bad_memory() -> None:
 
 def keep_flags() -> None:
     """The code compares its fourth argument with 1, calls `write`, and returns the flags."""
-    code = mmap.mmap(-1, 4096, prot=mmap.PROT_READ | mmap.PROT_WRITE | mmap.PROT_EXEC, flags=mmap.MAP_PRIVATE)
+    code = mmap.mmap(
+        -1, 4096, prot=mmap.PROT_READ | mmap.PROT_WRITE | mmap.PROT_EXEC, flags=mmap.MAP_PRIVATE
+    )
     code.write(bytes.fromhex("90" * 16 + "4883f901 b801000000 0f05 9c58 25d5080000 c3"))
-    kind = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_int, ctypes.c_char_p, ctypes.c_long, ctypes.c_long)
+    kind = ctypes.CFUNCTYPE(
+        ctypes.c_int, ctypes.c_int, ctypes.c_char_p, ctypes.c_long, ctypes.c_long
+    )
     write = kind(ctypes.addressof(ctypes.c_char.from_buffer(code)))
     for file in (os.memfd_create("flags"), connection()[0], -1):
         print([write(file, b"a", 1, value) for value in [0, 1, 2, -(1 << 63)] * 15])
@@ -82,13 +93,22 @@ def reuse_descriptors() -> None:
         os.write(file, b"old")
         os.close(file)
         reader, writer = os.pipe2(os.O_NONBLOCK)
-        print(reader == file, read(reader, 9), named(LIBC.close(reader)), read(reader, 9), named(LIBC.close(writer)))
+        print(
+            reader == file,
+            read(reader, 9),
+            named(LIBC.close(reader)),
+            read(reader, 9),
+            named(LIBC.close(writer)),
+        )
 
 
 def wake_threads() -> None:
     word = ctypes.c_int()
     for count in [0, 1, 2] * 15:
-        waiters = [threading.Thread(target=LIBC.syscall, args=[FUTEX, ctypes.byref(word), WAIT, 0, None]) for _ in range(count)]
+        waiters = [
+            threading.Thread(target=LIBC.syscall, args=[FUTEX, ctypes.byref(word), WAIT, 0, None])
+            for _ in range(count)
+        ]
         woken = 0
         for waiter in waiters:
             waiter.start()
@@ -98,5 +118,12 @@ def wake_threads() -> None:
 
 
 # The C library has other code for these calls once a process has had a thread.
-for part in [mix_calls, keep_flags, use_bad_memory, write_to_closed_pipes, reuse_descriptors, wake_threads] * 2:
+for part in [
+    mix_calls,
+    keep_flags,
+    use_bad_memory,
+    write_to_closed_pipes,
+    reuse_descriptors,
+    wake_threads,
+] * 2:
     part()

@@ -15,6 +15,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable
+from typing import Any
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -284,7 +285,9 @@ def two_timers_with_one_signal_both_fire() -> object:
         signal.pthread_sigmask(signal.SIG_BLOCK, [number])
         timers = [ctypes.c_void_p(), ctypes.c_void_p()]
         for value, timer in enumerate(timers):
-            LIBC.timer_create(time.CLOCK_MONOTONIC, struct.pack("qii48x", value, number, 0), ctypes.byref(timer))
+            LIBC.timer_create(
+                time.CLOCK_MONOTONIC, struct.pack("qii48x", value, number, 0), ctypes.byref(timer)
+            )
             LIBC.timer_settime(timer, 0, struct.pack("4q", 0, 10**7, 0, 10**7), None)
         time.sleep(0.1)
         info, values = ctypes.create_string_buffer(128), set()
@@ -336,7 +339,10 @@ def a_waiting_call_keeps_its_pipe() -> object:
 
 @case
 def a_hurried_read_of_a_socket_does_not_wait() -> object:
-    with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as ours:
+    with (
+        socket.create_server(("127.0.0.1", 0)) as server,
+        socket.create_connection(server.getsockname()) as ours,
+    ):
         try:
             return os.preadv(ours.fileno(), [bytearray(1)], -1, os.RWF_NOWAIT)
         except BlockingIOError as error:
@@ -366,7 +372,11 @@ def only_a_waiting_thread_sleeps() -> object:
 @case
 def wrong_arguments_of_timers_and_random_bytes_are_refused() -> object:
     timer, room = LIBC.timerfd_create(time.CLOCK_MONOTONIC, 0), ctypes.create_string_buffer(32)
-    calls = [(LIBC.timerfd_settime, timer, -1, room, None), (LIBC.getrandom, room, 1, -1), (LIBC.sigsuspend, 8)]
+    calls: list[tuple[Any, ...]] = [
+        (LIBC.timerfd_settime, timer, -1, room, None),
+        (LIBC.getrandom, room, 1, -1),
+        (LIBC.sigsuspend, 8),
+    ]
     return [named(function(*arguments)) for function, *arguments in calls]
 
 

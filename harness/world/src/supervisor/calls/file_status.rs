@@ -14,15 +14,13 @@ use nix::time::ClockId;
 use tribunal_tracer::Clock;
 
 use super::file_names::Touch;
-use crate::ids::{HostId, SECOND, Time};
+use crate::ids::{HostId, SECOND};
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, DONE, Handled, Outcome};
 use crate::supervisor::proc_files::path_at;
 
 /// Number of entries in each table, after which it begins again.
 const ENTRIES_MAX: usize = 1 << 16;
-/// Longest real time between the creation of the world's files and its beginning.
-const SET_UP: Time = 600 * SECOND;
 /// Size that every file system seems to have. Half of it is free.
 const DISK_BYTES: u64 = 64 << 30;
 
@@ -30,7 +28,7 @@ const DISK_BYTES: u64 = 64 << 30;
 type Stamp = [u64; 2];
 
 pub(in crate::supervisor) struct FileStatus {
-    /// Real time at which the world began.
+    /// Real time at which the file systems of the world were made.
     began: i64,
     own_devices: Vec<u64>,
     /// Devices whose inode numbers count files of the whole machine.
@@ -67,7 +65,12 @@ impl FileStatus {
         let (pipe, socket) = (std::io::pipe()?.0, std::os::unix::net::UnixDatagram::unbound()?);
         let samples = [stat("/proc")?, fstat(pipe)?, fstat(socket)?, fstat(memory)?];
         Ok(FileStatus {
-            began: real_time()?,
+            // Nothing changes the time of access there.
+            began: own_folders
+                .iter()
+                .flat_map(stat)
+                .map(|it| it.st_atime * SECOND + it.st_atime_nsec)
+                .fold(real_time()?, i64::min),
             own_devices: own_folders.iter().flat_map(stat).map(|it| it.st_dev).collect(),
             kernel_devices: samples.map(|it| it.st_dev).into(),
             writes: BTreeMap::new(),
@@ -194,8 +197,7 @@ impl World {
         let (now, files) = (self.node_time(call.host, Clock::Wall), &mut self.file_status);
         let is_own = files.own_devices.contains(&status.device);
         let is_kernel = files.kernel_devices.contains(&status.device);
-        let earliest = files.began - if is_own { SET_UP } else { 0 };
-        let real = stamp(earliest)..stamp(real_time()? + SECOND);
+        let real = stamp(files.began)..stamp(real_time()? + SECOND);
         if is_own && real.contains(&status.modified) {
             let time = files.writes.remove(&(status.device, status.inode)).unwrap_or(now);
             let link = match status.format {

@@ -1,4 +1,5 @@
-//! Files that pass with `SCM_RIGHTS`: emulated sockets between processes, and the supervisor's to one.
+//! Files that pass with `SCM_RIGHTS`: emulated sockets between processes, and the supervisor's to
+//! one.
 
 use std::io::IoSlice;
 use std::os::fd::{AsRawFd, OwnedFd};

@@ -50,8 +50,8 @@ impl World {
         Some((text, binder))
     }
 
-    /// Replaces the socket of a call by a new one in the network of another host, because the kernel
-    /// looks for an abstract name only there.
+    /// Replaces the socket of a call by a new one in the network of another host, because the
+    /// kernel looks for an abstract name only there.
     fn move_socket(&mut self, call: &Call, to: HostId) -> Result<(), Errno> {
         let (old, fd) = (self.copy_descriptor(call, call.int(0))?, call.args[0]);
         setns(&self.machines.spaces[usize::from(to.0)].network, CloneFlags::CLONE_NEWNET)?;

@@ -72,8 +72,8 @@ impl World {
         }
     }
 
-    /// Remembers a file or folder of an earlier run, whose mere presence may mislead a program. That
-    /// ends if the program clears it away.
+    /// Remembers a file or folder of an earlier run, whose mere presence may mislead a program.
+    /// That ends if the program clears it away.
     fn note_named_entry(&mut self, call: &Call, path: &Path, usage: Use) {
         let run_id = &self.names.leftovers.run_id;
         let Some(entry) =

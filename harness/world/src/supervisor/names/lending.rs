@@ -1,8 +1,8 @@
 //! Entries of one host's temporary folder that another host looks for.
 //!
-//! Other clusters share these folders, so a test may rely on that. Only one thread runs, so a folder
-//! can move to each of its hosts for their turns. Of a file, each has a hard link, which is renewed
-//! before each use.
+//! Other clusters share these folders, so a test may rely on that. Only one thread runs, so a
+//! folder can move to each of its hosts for their turns. Of a file, each has a hard link, which is
+//! renewed before each use.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -88,7 +88,8 @@ impl Loans {
 }
 
 impl World {
-    /// Brings the entries to which a path leads to this host, if they are another's and may be lent.
+    /// Brings the entries to which a path leads to this host, if they are another's and may be
+    /// lent.
     pub(super) fn borrow_path(&mut self, host: HostId, path: &Path, usage: Use) {
         let links = &self.names.loans.links;
         let ancestors = path.ancestors().take_while(|_| !links.is_empty());

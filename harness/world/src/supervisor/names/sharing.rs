@@ -64,8 +64,9 @@ impl World {
             }
             return None;
         }
-        let other = binders.to_vec().into_iter().find(|it| self.is_one_file(path, [host, *it]))?;
-        Some((path.display().to_string(), other))
+        let mut binders = self.names.users.binders.get(path)?.iter();
+        let other = binders.find(|it| self.is_one_file(path, [host, **it]))?;
+        Some((path.display().to_string(), *other))
     }
 
     /// Notes a Unix socket by which one host reaches another. No cut affects it.

@@ -53,6 +53,7 @@ impl World {
             supervisor: watch.outer_id,
             is_compared: self.trace.is_compared(),
             caller: call.map(|it| (it.thread.as_raw(), name_of(it.number))),
+            has_run_on: self.shortcuts.are_offered(),
             processes: others.map(describe).collect(),
             copy_errors: copy_errors.unwrap_or_default(),
         });

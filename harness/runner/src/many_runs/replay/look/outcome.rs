@@ -52,6 +52,8 @@ struct Listing {
 #[derive(Serialize)]
 struct Stop {
     thread: Option<i32>,
+    /// Whether the thread has made that call without a stop, and stands at a later one.
+    has_run_on: bool,
     call: Option<String>,
     answer: Option<Answer>,
     processes: Vec<StoppedProcess>,
@@ -84,7 +86,8 @@ impl Outcome {
         let (thread, call) = standstill.caller.clone().unzip();
         let (processes, copy_errors) =
             (standstill.processes.clone(), standstill.copy_errors.clone());
-        self.stop = Some(Stop { thread, call, answer, processes, copy_errors });
+        let has_run_on = standstill.has_run_on;
+        self.stop = Some(Stop { thread, has_run_on, call, answer, processes, copy_errors });
     }
 
     pub(super) fn announce(&mut self, context: &Context) {
@@ -162,7 +165,10 @@ impl Stop {
             lines.push(format!("{node} {verb} {}: {}", clean(operation, 100), clean(bytes, 300)));
         }
         if let Some((thread, call)) = self.thread.zip(self.call.as_ref()) {
-            lines.push(format!("thread {thread} is in {call}, call:{number}"));
+            lines.push(match self.has_run_on {
+                true => format!("thread {thread} has made {call}, call:{number}, without a stop, and stands at a later call"),
+                false => format!("thread {thread} is in {call}, call:{number}"),
+            });
         }
         if lists_processes {
             lines.push("  node       id  threads  command".into());

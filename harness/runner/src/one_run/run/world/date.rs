@@ -16,7 +16,8 @@ const HOUR: u64 = 3_600;
 const DAY: u64 = 24 * HOUR;
 /// Time for which a certificate whose dates are encrypted is taken to stay valid.
 const ASSUMED_LIFE: u64 = 30 * DAY;
-/// Least distance of a world's date from the real one, by which it tells their stamps on files apart.
+/// Least distance of a world's date from the real one, by which it tells their stamps on files
+/// apart.
 const DISTANCE_MIN: u64 = 2 * HOUR;
 
 /// Seconds since 1970 at which the world begins; `None` if the usual date will do.
@@ -38,7 +39,8 @@ pub(super) fn of(prepared: &PreparedTest) -> Option<u32> {
     choose(&spans, now)
 }
 
-/// Paths that the test names in any way, and what lies one level below them and its folder's entries.
+/// Paths that the test names in any way, and what lies one level below them and its folder's
+/// entries.
 fn candidates(prepared: &PreparedTest, texts: &[String]) -> BTreeSet<PathBuf> {
     let entries = |path: &PathBuf| {
         let entries = path.read_dir().into_iter().flatten().flatten().take(ENTRIES_MAX);
