@@ -1,7 +1,7 @@
 //! Single programs in a virtual world: time, chance, and programs that misbehave.
 
 use std::process::Command;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, UNIX_EPOCH};
 
 use tribunal_world::{Ending, GapKind};
 
@@ -89,7 +89,7 @@ fn a_file_ages_from_its_last_change() {
 #[test]
 fn a_copy_keeps_the_time_of_a_file_that_was_just_written() {
     let file = tempfile::NamedTempFile::new().unwrap();
-    let written = SystemTime::now() - Duration::from_secs(30);
+    let written = file.as_file().metadata().unwrap().modified().unwrap() - Duration::from_secs(30);
     file.as_file().set_modified(written).unwrap();
     let (script, path) =
         ("cd $(mktemp -d); cp -p $0 a; date -r a +%s", file.path().to_str().unwrap());
