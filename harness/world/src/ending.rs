@@ -51,6 +51,8 @@ pub struct Delay {
     pub thread: i32,
     /// Its program and host, such as `etcd on n2`.
     pub program: String,
+    /// Its node; `None` for a client.
+    pub node: Option<NodeId>,
     /// Reason for the rests.
     pub cause: DelayCause,
     /// Time of the history at which the first began.

@@ -22,6 +22,7 @@ mod names;
 mod pace;
 mod proc_files;
 mod processes;
+mod random_device;
 mod refusals;
 mod requests;
 mod scheduler;

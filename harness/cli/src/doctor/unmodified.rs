@@ -31,7 +31,7 @@ pub(super) fn findings() -> (Vec<Finding>, String) {
     let random_numbers = shows.then(|| {
         let what = "this processor cannot trap cpuid, so programs can use rdrand".into();
         let remedy = "check with `tribunal doctor --system FOLDER --cluster virtual`".into();
-        let cost = "a virtual run does not repeat if it uses std::random_device or the like";
+        let cost = "a virtual run does not repeat if a program uses that instruction itself";
         finding("random numbers in worlds", cost, Some((what, remedy)))
     });
     let [can, worlds_can] = [&namespaces, &worlds].map(|it| if it.ok { "can" } else { "cannot" });

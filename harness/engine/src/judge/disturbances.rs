@@ -1,6 +1,6 @@
 //! Things that happened to the nodes although no fault asked for them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::{Check, FaultFamily, FaultId, FaultRecord, Nanos, NodeId};
@@ -39,6 +39,9 @@ pub struct Disturbances {
     /// Whether the stalls are those of single threads, which the plan of a virtual run has held.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_holds: bool,
+    /// Those of the stalls in which a world has slowed a thread on its own, each with its node.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) slowed_threads: Vec<(Option<NodeId>, Stall)>,
     /// Wipes that a node has overcome, each with the time at which the node served again.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) served_again: Vec<(FaultId, NodeId, Nanos)>,
@@ -56,6 +59,14 @@ impl Disturbances {
         self.has_holds |= !holds.is_empty();
         self.stalls.extend(holds.iter().map(|&(began, longest)| Stall { began, longest }));
         self.stalls.sort_by_key(|it| it.began);
+    }
+
+    /// Records threads that a world has slowed, each with its node, the beginning and the length.
+    pub(crate) fn note_slowed_threads(&mut self, delays: &[(Option<NodeId>, Nanos, Nanos)]) {
+        for &(node, began, longest) in delays {
+            self.note_holds(&[(began, longest)]);
+            self.slowed_threads.push((node, Stall { began, longest }));
+        }
     }
 
     /// Records a delay of the driver at some time after `since`, if it is long enough.
@@ -110,9 +121,15 @@ impl Disturbances {
         );
         if self.has_holds {
             all.extend(first_stall.map(|from| Excuse::lasting(Hold, from, OF_BRIEF_HOLDS)));
-            let stuck = self.stalls.iter().find(|hold| hold.longest >= STUCK_MIN);
             let of_giving_up = [ViolationClass::OF_HANGS, &[Crash]].concat();
-            all.extend(stuck.map(|hold| Excuse::lasting(Hold, hold.began, &of_giving_up)));
+            let mut nodes = BTreeSet::new();
+            for stuck in self.stalls.iter().filter(|hold| hold.longest >= STUCK_MIN) {
+                // A watchdog sees only the threads of its own node.
+                let node = self.slowed_threads.iter().find(|it| it.1 == *stuck).and_then(|it| it.0);
+                if nodes.insert(node) {
+                    all.push(Excuse { node, ..Excuse::lasting(Hold, stuck.began, &of_giving_up) });
+                }
+            }
         }
         all
     }
@@ -166,6 +183,17 @@ fn first_of(faults: &[FaultRecord], families: &[FaultFamily]) -> Option<Nanos> {
 mod tests {
     use super::*;
     use crate::Incident;
+
+    #[test]
+    fn a_slowed_thread_lets_only_its_own_node_give_up() {
+        let (mut disturbances, second) = (Disturbances::default(), Nanos::from_secs(1));
+        disturbances.note_slowed_threads(&[(Some(NodeId(2)), second, second)]);
+        let mut excuses = disturbances.excuses();
+        excuses.retain(|it| it.cause == ExcuseCause::Hold);
+        let explains = |incident| excuses.iter().any(|excuse| excuse.explains(&incident));
+        assert_eq!([1, 2].map(|it| explains(Incident::crash(NodeId(it), None))), [false, true]);
+        assert!(explains(Incident::by(ViolationClass::NoProgress, None)));
+    }
 
     #[test]
     fn inexact_calls_of_a_release_count_for_all_nodes_and_times() {

@@ -1,6 +1,6 @@
 //! File with the stalls and gaps of a live run.
 
-use tribunal_history::Nanos;
+use tribunal_history::{Nanos, NodeId};
 
 use super::{RunFolder, StoreError, log_matches};
 use crate::{Disturbances, Excuse};
@@ -28,14 +28,20 @@ impl RunFolder {
         self.replace_json(FILE, &disturbances)
     }
 
-    /// Adds the holds of a virtual run that count as pauses, each with its beginning and length.
+    /// Adds the holds of a virtual run that count as pauses, each with its beginning and length,
+    /// and the delays of its world, each also with its node.
     ///
     /// # Errors
     /// If the file cannot be written.
     #[doc(hidden)]
-    pub fn note_holds(&self, holds: &[(Nanos, Nanos)]) -> Result<(), StoreError> {
+    pub fn note_holds(
+        &self,
+        holds: &[(Nanos, Nanos)],
+        delays: &[(Option<NodeId>, Nanos, Nanos)],
+    ) -> Result<(), StoreError> {
         let mut disturbances = self.stored_disturbances().unwrap_or_default();
         disturbances.note_holds(holds);
+        disturbances.note_slowed_threads(delays);
         self.write_disturbances(&disturbances)
     }
 

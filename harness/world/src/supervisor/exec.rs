@@ -1,6 +1,7 @@
 //! `exec`: each new program gets the world's vDSO and seeded random bytes.
 
 use std::os::unix::ffi::OsStrExt;
+use std::path::PathBuf;
 
 use libc::user_regs_struct as Registers;
 use nix::errno::Errno;
@@ -11,13 +12,13 @@ use tribunal_tracer::parts::START;
 use super::World;
 use super::call::{Call, Handled, Outcome};
 use super::clock_page::{SYSCALL, VDSO};
-use super::instructions::imports_random_device;
 use super::memory::Memory;
+use super::random_device;
 use super::shortcuts::layout::{AREA, SIZE};
 use super::stops::{Stop, result_of, scratch};
+use crate::HostId;
 use crate::sys::tracing;
 use crate::sys::traps::ARCH_SET_CPUID;
-use crate::{GapKind, HostId};
 
 /// Number of programs and libraries that a report lists.
 const PROGRAMS_MAX: usize = 4096;
@@ -63,7 +64,7 @@ impl World {
             Err(Errno::ENOEXEC) => self.fail(format!("{} is a 32-bit program", self.describe(id))),
             Err(errno) => self.fail(format!("cannot give {} a clock: {errno}", self.describe(id))),
         }
-        self.note_program(call.host, &format!("/proc/{id}/exe"));
+        self.note_program(&format!("/proc/{id}/exe"));
         if was_controller && call.host != HostId::CONTROLLER && self.ending.failure.is_none() {
             let delay = self.timing.start_delay(&mut self.scheduler.random);
             self.thread(id).is_ready = false;
@@ -148,21 +149,24 @@ impl World {
 
     /// `mmap` of code.
     pub(super) fn map_code(&mut self, call: &Call) -> Handled {
-        if call.int(3) & libc::MAP_ANONYMOUS == 0 {
-            self.note_program(call.host, &format!("/proc/{}/fd/{}", call.thread, call.int(4)));
+        if call.int(3) & libc::MAP_ANONYMOUS != 0 {
+            return Ok(Outcome::Pass);
         }
-        Ok(Outcome::Pass)
+        let link = format!("/proc/{}/fd/{}", call.thread, call.int(4));
+        match self.note_program(&link) {
+            Some(path) if self.ending.shows_random_numbers && random_device::is_in(&path) => {
+                self.map_random_device(call, &link)
+            }
+            _ => Ok(Outcome::Pass),
+        }
     }
 
-    fn note_program(&mut self, host: HostId, link: &str) {
-        let Ok(path) = std::fs::read_link(link) else { return };
-        let is_new =
-            self.ending.programs.len() < PROGRAMS_MAX && self.ending.programs.insert(path.clone());
-        if is_new && self.ending.shows_random_numbers && imports_random_device(link.as_ref()) {
-            let name = path.file_name().unwrap_or_default().display();
-            let what =
-                format!("the processor's random numbers, through std::random_device in {name}");
-            self.gap(host, GapKind::Unrepeatable, what);
+    /// Returns the path to which the link leads.
+    fn note_program(&mut self, link: &str) -> Option<PathBuf> {
+        let path = std::fs::read_link(link).ok()?;
+        if self.ending.programs.len() < PROGRAMS_MAX {
+            self.ending.programs.insert(path.clone());
         }
+        Some(path)
     }
 }

@@ -1,9 +1,6 @@
 //! Instructions whose results differ between runs. The kernel turns them into SIGSEGV.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::Read;
-use std::path::Path;
 
 use libc::user_regs_struct as Registers;
 use nix::sys::ptrace;
@@ -19,8 +16,6 @@ use crate::sys::traps;
 
 /// Number of answers of `cpuid` that are kept. The instruction is slow in a virtual machine.
 const ANSWERS_MAX: usize = 1024;
-/// Number of bytes at the beginning of a program that are searched for the names of its imports.
-const IMPORTS_END_MAX: u64 = 2 << 20;
 
 /// Processor as programs see it: number 0, without random numbers and transactional memory.
 #[derive(Default)]
@@ -43,16 +38,6 @@ impl Processor {
             _ => [a, b, c, d],
         }
     }
-}
-
-/// Whether a program or library takes `std::random_device` from libstdc++, which uses the
-/// processor's random numbers if `cpuid` shows them.
-pub(super) fn imports_random_device(path: &Path) -> bool {
-    let mut names = Vec::new();
-    let _ = File::open(path).and_then(|it| it.take(IMPORTS_END_MAX).read_to_end(&mut names));
-    let has = |name: &str| memchr::memmem::find(&names, name.as_bytes()).is_some();
-    // Only the library itself has the second.
-    has("_ZNSt13random_device9_M_getvalEv") && !has("_ZNSt13random_device16_M_getval_pretr1Ev")
 }
 
 impl World {

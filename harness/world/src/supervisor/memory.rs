@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use nix::Result;
 use nix::errno::Errno;
+use nix::sys::ptrace::{self, AddressType};
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
 
@@ -51,6 +52,16 @@ impl Buffers {
 }
 
 impl Memory {
+    /// Writes to memory that the program itself cannot change. The process gets a copy of the page.
+    pub(super) fn write_code(self, at: u64, bytes: &[u8]) -> Option<()> {
+        (at..).step_by(8).zip(bytes.chunks(8)).try_for_each(|(at, part)| {
+            let mut word = [0; 8];
+            self.fill(at, &mut word).ok()?;
+            word[..part.len()].copy_from_slice(part);
+            ptrace::write(self.0, at as AddressType, i64::from_le_bytes(word)).ok()
+        })
+    }
+
     fn read(self, parts: &[RemoteIoVec], into: &mut [u8]) -> Result<()> {
         let len = into.len();
         let is_whole = len == 0

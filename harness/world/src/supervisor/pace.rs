@@ -208,8 +208,8 @@ impl World {
             delay.lasted = lasted;
         } else if sum > DELAY_MIN && self.delays.0.len() < DELAYS_MAX {
             let (thread, program) = (id.as_raw(), self.describe(id));
-            let delay =
-                Delay { thread, program, cause, began: self.origin.history_time(began), lasted };
+            let (node, from) = (self.thread(id).host.node(), self.origin.history_time(began));
+            let delay = Delay { thread, program, node, cause, began: from, lasted };
             self.delays.0.insert((began, id), delay);
         }
     }

@@ -6,8 +6,6 @@
 
 use std::collections::BTreeMap;
 
-use nix::sys::ptrace::{self, AddressType};
-use nix::unistd::Pid;
 
 use super::layout::{CODE, service};
 use crate::supervisor::World;
@@ -108,9 +106,9 @@ impl World {
         // mov r11, site; mov rcx, CODE; jmp rcx
         let rest: [&[u8]; 5] =
             [&[0x49, 0xbb], &site.to_le_bytes(), &[0x48, 0xb9], &CODE.to_le_bytes(), &[0xff, 0xe1]];
-        write_code(call.thread, at, &[moved, rest.concat()].concat())?;
+        Memory(call.thread).write_code(at, &[moved, rest.concat()].concat())?;
         let jump = [&[JUMP][..], &distance(start + JUMP_SIZE as u64, at)?].concat();
-        write_code(call.thread, start, &jump)
+        Memory(call.thread).write_code(start, &jump)
     }
 
     /// Takes room that a jump from `site` reaches.
@@ -165,16 +163,6 @@ fn moved(code: &[u8], from: u64, to: u64) -> Option<Vec<u8>> {
 
 fn distance(from: u64, to: u64) -> Option<[u8; 4]> {
     i32::try_from(to.wrapping_sub(from) as i64).ok().map(i32::to_le_bytes)
-}
-
-/// Writes to memory that the program itself cannot change. The process gets a copy of the page.
-fn write_code(id: Pid, at: u64, bytes: &[u8]) -> Option<()> {
-    (at..).step_by(8).zip(bytes.chunks(8)).try_for_each(|(at, part)| {
-        let mut word = [0; 8];
-        Memory(id).fill(at, &mut word).ok()?;
-        word[..part.len()].copy_from_slice(part);
-        ptrace::write(id, at as AddressType, i64::from_le_bytes(word)).ok()
-    })
 }
 
 #[cfg(test)]

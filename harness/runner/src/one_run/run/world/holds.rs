@@ -32,16 +32,15 @@ pub(super) fn note(
         [] => "none, because no hold met its call during the load".to_owned(),
         _ => listed(texts.into_iter()),
     }));
-    let mut pauses = pauses(held);
-    pauses.extend(delays.iter().map(|it| (it.began, it.lasted)));
+    let delays = Vec::from_iter(delays.iter().map(|it| (it.node, it.began, it.lasted)));
     // Without the file a hold could accuse the system, so the run then gets no verdict.
-    if let Err(error) = folder.note_holds(&pauses) {
+    if let Err(error) = folder.note_holds(&pauses(held), &delays) {
         output.harness_errors.push(error.to_string());
         output.cut_short = true;
     }
 }
 
-fn delay_text(Delay { thread, program, cause, began, lasted }: &Delay) -> String {
+fn delay_text(Delay { thread, program, cause, began, lasted, .. }: &Delay) -> String {
     let behaviour = match cause {
         DelayCause::Polling => "polled",
         DelayCause::Yielding => "only yielded",
