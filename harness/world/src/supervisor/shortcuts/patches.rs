@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 
-
 use super::layout::{CODE, service};
 use crate::supervisor::World;
 use crate::supervisor::call::Call;
