@@ -15,6 +15,8 @@ pub enum CrashModel {
     Scatter,
     /// As `Scatter`, but a sync covers only its own file or directory.
     Posix,
+    /// As `Ext4`, but the sync of a file stores no other names than its own.
+    Names,
 }
 
 impl CrashModel {
@@ -23,12 +25,23 @@ impl CrashModel {
             CrashModel::Ext4 => "ext4",
             CrashModel::Scatter => "scatter",
             CrashModel::Posix => "posix",
+            CrashModel::Names => "names",
         }
     }
 
-    /// Whether names and sizes become durable together and in order, as by ext4's journal.
+    /// Whether the sizes of all files become durable together and in order, as by ext4's journal.
     pub(crate) fn is_journaled(self) -> bool {
         self != CrashModel::Posix
+    }
+
+    /// Whether each commit of the journal also stores all names.
+    pub(crate) fn commits_names(self) -> bool {
+        self != CrashModel::Names
+    }
+
+    /// Whether a cut can leave gaps in appended data, and old sectors in a page.
+    pub(crate) const fn scatters(self) -> bool {
+        matches!(self, CrashModel::Scatter | CrashModel::Posix)
     }
 }
 
@@ -42,10 +55,12 @@ impl FromStr for CrashModel {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {
-        [CrashModel::Ext4, CrashModel::Scatter, CrashModel::Posix]
+        [CrashModel::Ext4, CrashModel::Names, CrashModel::Scatter, CrashModel::Posix]
             .into_iter()
             .find(|model| model.as_str() == name)
-            .ok_or_else(|| format!("{name:?} is no crash model; give ext4, scatter or posix"))
+            .ok_or_else(|| {
+                format!("{name:?} is no crash model; give ext4, names, scatter or posix")
+            })
     }
 }
 

@@ -179,7 +179,7 @@ fn refusals_name_the_cluster_or_the_option() {
     for (flags, code, text) in [
         ("--cluster process", 69, "need --cluster namespace"),
         ("--cluster docker --dry-run", 0, "--option disk-faults=on"),
-        ("--option crash-model=fat", 64, "give ext4, scatter or posix"),
+        ("--option crash-model=fat", 64, "give ext4, names, scatter or posix"),
         ("--option disk-mb=0", 64, "disk-mb"),
     ] {
         run(&Tribunal::new(), &system, &[("power", json!("power"))], flags)

@@ -3,12 +3,13 @@
 //! A page goes from the kernel's cache to the device's cache, which a flush empties. Names, sizes
 //! and the blocks of files go to one journal, and become durable together with its commit.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::file_log::{Edit, FileLog};
 use super::page_log::{Progress, RECORD_BYTES, Step};
 use super::pages::{self, PAGE};
-use super::{Change, FILE_BYTES_MAX, Ino, Stamp, Volume};
+use super::{Change, Entry, FILE_BYTES_MAX, Ino, ROOT, Stamp, Volume};
 use crate::failure::Result;
 
 /// Largest memory of the logs of a volume's files.
@@ -46,12 +47,15 @@ impl Volume {
         let needed = if scope.is_data_only { log.reshaped } else { log.reshaped.max(log.changed) };
         let is_journaled = self.options.model.is_journaled();
         if is_directory && !is_journaled {
-            self.commit_directory(ino);
+            self.commit_entries(|entry| entry.directory == ino);
         } else if is_directory || !is_journaled {
             self.commit_for(ino)?;
         } else if needed > self.progress.committed {
             let by_timer = now.saturating_sub(COMMIT_AGE);
             self.commit(if needed <= by_timer { by_timer } else { self.now });
+        }
+        if !self.options.model.commits_names() {
+            self.commit_own_names(ino);
         }
         if is_journaled {
             self.flush();
@@ -68,6 +72,7 @@ impl Volume {
             self.send(ino, &SyncScope::ALL.range).expect("invariant: a log has an inode");
         }
         self.commit(self.now);
+        self.commit_names(self.now);
         self.flush();
         // `syncfs` would report an earlier failed sync. Here it cannot, so it stores those pages.
         for inode in self.inodes.values_mut().filter(|inode| !inode.log.is_empty()) {
@@ -148,7 +153,9 @@ impl Volume {
         let stamp = self.stamp();
         self.journal.push_back((stamp, change));
         if self.journal.len() > JOURNAL_RECORDS_MAX {
-            self.commit(self.journal[JOURNAL_RECORDS_MAX / 2].0);
+            let until = self.journal[JOURNAL_RECORDS_MAX / 2].0;
+            self.commit(until);
+            self.commit_names(until);
         }
     }
 
@@ -176,6 +183,13 @@ impl Volume {
                 !inode.log.edits.is_empty()
             })
         });
+        if self.options.model.commits_names() {
+            self.commit_names(until);
+        }
+    }
+
+    /// Makes all changes of names durable up to and including `until`.
+    pub(super) fn commit_names(&mut self, until: Stamp) {
         while self.journal.front().is_some_and(|(stamp, _)| *stamp <= until) {
             if let Some((_, change)) = self.journal.pop_front() {
                 self.retire(&change);
@@ -201,6 +215,7 @@ impl Volume {
     /// Makes everything durable up to and including `until`.
     fn write_back(&mut self, until: Stamp) {
         self.commit(until);
+        self.commit_names(until);
         let progress = Progress { written_back: until, ..self.progress };
         self.inodes.values_mut().for_each(|inode| inode.log.settle(progress));
     }
@@ -245,10 +260,20 @@ impl Volume {
         }
     }
 
-    /// Makes the changes of one directory durable. One that involves a second directory takes all
-    /// earlier changes with it, so that the rest can be undone to a tree.
-    fn commit_directory(&mut self, directory: Ino) {
-        let mut takes_all = false;
+    /// Makes the path of an inode durable, and the names in it.
+    fn commit_own_names(&mut self, ino: Ino) {
+        let entry = |ino: Ino| self.inodes.get(&ino).filter(|_| ino != ROOT).map(|it| &it.entry);
+        let path = std::iter::successors(entry(ino), |it| entry(it.directory));
+        // The last names of removed directories may form a cycle.
+        let path: Vec<Entry> = path.take(self.inodes.len()).cloned().collect();
+        self.commit_entries(|entry| entry.directory == ino || path.contains(entry));
+    }
+
+    /// Makes the changes of some names durable, with the earlier ones of each name involved.
+    /// One that involves a second directory takes all earlier changes with it, so that the rest can
+    /// be undone to a tree.
+    fn commit_entries(&mut self, is_wanted: impl Fn(&Entry) -> bool) {
+        let (mut takes_all, mut involved) = (false, BTreeSet::new());
         for (stamp, change) in std::mem::take(&mut self.journal).into_iter().rev() {
             let (first, second, removed) = match &change {
                 Change::Added(entry) => (entry, entry, None),
@@ -256,7 +281,9 @@ impl Volume {
                 Change::Moved { from, to, replaced } => (from, to, *replaced),
                 Change::Exchanged(first, second) => (first, second, None),
             };
-            if takes_all || first.directory == directory || second.directory == directory {
+            if takes_all || [first, second].iter().any(|it| is_wanted(it) || involved.contains(*it))
+            {
+                involved.extend([first.clone(), second.clone()]);
                 takes_all |= first.directory != second.directory
                     || removed.is_some_and(|ino| self.inode(ino).is_ok_and(|it| it.is_directory()));
                 self.retire(&change);

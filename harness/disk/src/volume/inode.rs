@@ -9,7 +9,7 @@ use super::pages::Pages;
 use super::{Ino, Stamp};
 
 /// Name in a directory.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Entry {
     pub(crate) directory: Ino,
     pub(crate) name: OsString,

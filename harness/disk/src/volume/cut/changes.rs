@@ -66,8 +66,10 @@ impl<'a> Unsynced<'a> {
 
     /// Lists the changes with their fates, oldest first.
     pub(super) fn items(&self, survival: &Survival) -> Vec<Item<'a>> {
+        let model = self.volume.options.model;
         let journaled = |stamp, ino, effect| {
-            let is_kept = stamp <= survival.committed;
+            let is_name = matches!(effect, Effect::Name(_)) && !model.commits_names();
+            let is_kept = stamp <= if is_name { survival.named } else { survival.committed };
             Item { stamp, ino, effect, is_kept, is_lost: !is_kept }
         };
         let names = self.volume.journal.iter();

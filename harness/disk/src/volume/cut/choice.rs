@@ -6,7 +6,6 @@ use tribunal_history::Random;
 
 use super::Survival;
 use super::changes::{ALL_KEPT, Item, Unsynced};
-use crate::CrashModel;
 use crate::volume::{Ino, Stamp, Volume};
 
 /// Largest number of states among which a cut chooses.
@@ -122,20 +121,20 @@ fn draw(volume: &Volume, items: &[Item], pivot: &Item, random: &mut Random) -> S
         }
     };
     survival.committed = survival.committed.max(committed);
-    survival.written_back = written_back;
-    if volume.options.model == CrashModel::Ext4 {
+    (survival.named, survival.written_back) = (committed, written_back);
+    if !volume.options.model.scatters() {
         survival.fill_appends(volume);
     }
     survival
 }
 
-/// Draws a version of each page. Except under `ext4`, a quarter of the sectors stay old.
+/// Draws a version of each page. If the model scatters, a quarter of the sectors stay old.
 fn mix(survival: &mut Survival, volume: &Volume, random: &mut Random) {
     for (ino, file) in volume.logs() {
         for (&page, log) in &file.pages {
             let index = random.between(0, log.writes().count() as u64) as usize;
             survival.pages.extend(log.writes().nth(index).map(|it| ((ino, page), it.1)));
-            if volume.options.model != CrashModel::Ext4 {
+            if volume.options.model.scatters() {
                 survival.torn.insert((ino, page), (random.bits() & random.bits()) as u8);
             }
         }

@@ -65,6 +65,7 @@ impl Volume {
             losses.insert(ino, self.undo_file(ino, survival)?);
         }
         self.commit(survival.committed);
+        self.commit_names(survival.named);
         while let Some((_, change)) = self.journal.pop_back() {
             for (ino, change) in self.revert(change)? {
                 losses.entry(ino).or_default().change = Some(change);

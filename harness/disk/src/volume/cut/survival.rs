@@ -14,6 +14,8 @@ use crate::volume::{Ino, Stamp, Volume};
 #[derive(Clone, Debug, Default)]
 pub(in crate::volume) struct Survival {
     pub(in crate::volume) committed: Stamp,
+    /// Time up to which the changes of names that are not durable were stored.
+    pub(in crate::volume) named: Stamp,
     pub(in crate::volume) flushed: Stamp,
     /// Time up to which a page was written back, unless `pages` has another.
     pub(in crate::volume) written_back: Stamp,

@@ -7,7 +7,8 @@ use tribunal_history::Random;
 
 use super::*;
 
-const MODELS: [CrashModel; 3] = [CrashModel::Ext4, CrashModel::Scatter, CrashModel::Posix];
+const MODELS: [CrashModel; 4] =
+    [CrashModel::Ext4, CrashModel::Names, CrashModel::Scatter, CrashModel::Posix];
 const SEEDS: u64 = 400;
 
 /// Contents that a file has had since its last sync, after each sector of each write.
@@ -151,7 +152,7 @@ fn change_names(real: &Path, volume: &mut Volume, byte: u8, random: &mut Random)
 
 #[test]
 fn a_cut_leaves_names_that_the_model_allows() {
-    for model in [CrashModel::Ext4, CrashModel::Posix] {
+    for model in [CrashModel::Ext4, CrashModel::Names, CrashModel::Posix] {
         let (mut changed, mut reordered) = (0, 0);
         for seed in 0..SEEDS {
             let ((mut rig, mut volume), mut random) = (Rig::new(model), Seed(seed).random());
@@ -184,7 +185,13 @@ fn a_cut_leaves_names_that_the_model_allows() {
             let top = |tree: &Tree| -> BTreeSet<_> {
                 tree.clone().into_iter().filter(|(path, _)| path.iter().count() == 1).collect()
             };
-            assert!(trees.iter().any(|it| top(it) == top(&found)), "{model}, seed {seed}");
+            // With `names`, the sync of a file stores its name ahead of the others.
+            let had = |name: &Path| trees.iter().any(|it| it.get(name) == found.get(name));
+            let is_allowed = match model {
+                CrashModel::Names => ["a", "b", "c"].iter().all(|name| had(name.as_ref())),
+                _ => trees.iter().any(|it| top(it) == top(&found)),
+            };
+            assert!(is_allowed, "{model}, seed {seed}");
             changed += u64::from(trees.last() != Some(&found));
             reordered += u64::from(!trees.contains(&found));
         }

@@ -41,6 +41,26 @@ fn old_changes_are_durable_except_under_posix() {
 }
 
 #[test]
+fn under_names_a_sync_stores_only_the_path_of_its_own_file() {
+    use CrashModel::{Ext4, Names};
+    for (model, syncs_folder, keeps_other) in
+        [(Ext4, false, true), (Names, false, false), (Names, true, true)]
+    {
+        let (mut rig, mut volume) = Rig::new(model);
+        let folder = volume.create(entry(&volume, "d"), DIRECTORY, "".as_ref()).unwrap();
+        create(&mut volume, "d/other", b"");
+        let file = create(&mut volume, "d/f", b"new");
+        volume.sync(file, &SyncScope::ALL).unwrap();
+        if syncs_folder {
+            volume.sync(folder, &SyncScope::ALL).unwrap();
+        }
+        rig.lose(volume);
+        assert_eq!(rig.read("d/f"), Some(b"new".to_vec()), "{model}");
+        assert_eq!(rig.read("d/other").is_some(), keeps_other, "{model}");
+    }
+}
+
+#[test]
 fn posix_needs_a_sync_of_each_directory() {
     for count in 1..=3 {
         let (mut rig, mut volume) = Rig::new(CrashModel::Posix);
