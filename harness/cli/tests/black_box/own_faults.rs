@@ -146,6 +146,19 @@ fn commands_that_hang_die_or_lie_are_errors_of_the_harness() {
 }
 
 #[test]
+fn a_command_that_dies_with_its_node_is_unsure() {
+    if !has_program("redis-server") || !has_namespaces() {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let tables = fault("slow", "outside = false\nstart = $(sleep 600)");
+    let kill = json!({ "family": "kill", "kind": "kill", "at": "710ms", "lasts": "100ms" });
+    let faults = json!([{ "own": "slow", "lasts": "100ms" }, kill]);
+    run(&tribunal, &tables, faults, "--cluster virtual --rate 20 --fail-on harness").exits(0);
+    assert_evidence(&tribunal, 1, &["indeterminate", "SIGKILL"]);
+}
+
+#[test]
 fn a_heal_outlasts_other_faults_and_may_fail_after_them() {
     if !has_program("redis-server") {
         return;

@@ -34,9 +34,11 @@ fn time_jumps_over_a_wait() {
 fn the_random_device_of_cpp_follows_the_seed() {
     // The argument of the constructor is a `std::string`: an address and a length.
     let code = "import ctypes as c
-library, device, name = c.CDLL('libstdc++.so.6'), c.create_string_buffer(8192), c.c_char_p(b'default')
+library, device = c.CDLL('libstdc++.so.6'), c.create_string_buffer(8192)
+name = c.c_char_p(b'default')
 string = (c.c_size_t * 4)(c.cast(name, c.c_void_p).value, 7)
-library['_ZNSt13random_device7_M_initERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE'](device, string)
+init = '_ZNSt13random_device7_M_initERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE'
+library[init](device, string)
 print([library['_ZNSt13random_device9_M_getvalEv'](device) for _ in range(3)])";
     let runs = ["1", "1", "2"].map(|seed| inside(&["--seed", seed, "python3", "-Sc", code]));
     let [Some(first), Some(again), Some(other)] = runs else { return };

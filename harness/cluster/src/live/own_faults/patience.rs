@@ -32,11 +32,14 @@ impl Patience<'_> {
     pub(super) async fn pause(&mut self, time: Duration) {
         let until = Instant::now() + time;
         while Instant::now() < until {
-            if self.others.lock().unwrap_or_else(PoisonError::into_inner).active().next().is_some()
-            {
-                self.calm_since = Instant::now();
-            }
+            self.look();
             sleep(LOOK_INTERVAL).await;
+        }
+    }
+
+    fn look(&mut self) {
+        if self.others.lock().unwrap_or_else(PoisonError::into_inner).active().next().is_some() {
+            self.calm_since = Instant::now();
         }
     }
 
@@ -50,7 +53,11 @@ impl Patience<'_> {
             tokio::select! {
                 biased;
                 () = self.pause(LOOK_INTERVAL) => {}
-                end = &mut command => return (end, self.calm_since != before),
+                end = &mut command => {
+                    // A kill since the last look may have ended the command.
+                    self.look();
+                    return (end, self.calm_since != before);
+                }
             }
         }
     }
