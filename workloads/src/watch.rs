@@ -1,5 +1,7 @@
 //! Workload `watch`: puts, deletes and ranges, while every client watches the keys.
 
+use std::collections::BTreeSet;
+
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::{Generator, GeneratorOptions};
@@ -8,6 +10,12 @@ use crate::{Generator, GeneratorOptions};
 const REWIND_SHARE: u64 = 25;
 /// Largest number of revisions by which a poll goes back.
 const REWIND_MAX: u64 = 30;
+/// One in this many clients spends much of its time waiting for a revision that never comes.
+const WAITING_SHARE: u32 = 5;
+/// That revision.
+const FAR_REVISION: i64 = 1_000_000_000;
+/// One in this many of its operations ends or begins such a wait.
+const WAIT_SHARE: u64 = 100;
 
 /// Generator of the operations of the model `watch`. A client polls from the revision after its
 /// last event, so it resumes its watch after every fault.
@@ -16,6 +24,8 @@ pub(crate) struct Watchers {
     keys: u64,
     /// For each thread, its draws and the first revision that it has not seen.
     threads: Vec<(Random, i64)>,
+    /// Threads that wait for [`FAR_REVISION`]. They only poll, so their streams outlast faults.
+    waiting: BTreeSet<u32>,
     last_value: i64,
     /// Revision of the last acknowledged change.
     newest: i64,
@@ -25,8 +35,13 @@ impl Watchers {
     pub(crate) fn new(options: &GeneratorOptions) -> Watchers {
         let threads = (0..options.concurrency).map(|thread| (options.random_of(thread), 1));
         let keys = options.active_keys().into();
-        Watchers { keys, threads: threads.collect(), last_value: 0, newest: 0 }
+        let waiting = (0..options.concurrency).filter(|thread| may_wait(*thread)).collect();
+        Watchers { keys, threads: threads.collect(), waiting, last_value: 0, newest: 0 }
     }
+}
+
+const fn may_wait(thread: u32) -> bool {
+    thread % WAITING_SHARE == WAITING_SHARE - 1
 }
 
 fn of_store(function: Function, argument: Value) -> Operation {
@@ -51,6 +66,12 @@ fn next_revision(result: &Value) -> Option<i64> {
 impl Generator for Watchers {
     fn next(&mut self, thread: u32, _node: NodeId) -> Option<Operation> {
         let (random, from) = self.threads.get_mut(thread as usize)?;
+        if may_wait(thread) && random.chance(1, WAIT_SHARE) && !self.waiting.remove(&thread) {
+            self.waiting.insert(thread);
+        }
+        if self.waiting.contains(&thread) {
+            return Some(of_store(Function::Poll, Value::Int(FAR_REVISION)));
+        }
         let key = random.below(self.keys) as i64;
         Some(match random.below(20) {
             0..7 => {
@@ -80,6 +101,7 @@ impl Generator for Watchers {
     fn completed(&mut self, thread: u32, operation: &Operation, outcome: &Outcome) {
         let Outcome::Ok(result) = outcome else { return };
         match (operation.function, result.as_pair(), self.threads.get_mut(thread as usize)) {
+            (Function::Poll, ..) if operation.value == Value::Int(FAR_REVISION) => {}
             (Function::Poll, _, Some((_, from))) => {
                 *from = next_revision(result).unwrap_or(*from);
             }

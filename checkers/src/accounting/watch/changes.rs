@@ -149,7 +149,7 @@ fn check_order(
                 ("events out of order", format!("it had got revision {} before", last.revision))
             }
             None if event.revision < from => {
-                ("duplicate event", format!("it resumed at revision {from}"))
+                ("duplicate event", format!("it asked for events from revision {from} on"))
             }
             _ => continue,
         };
