@@ -31,6 +31,7 @@ class Sets(Client):
         self.tcp = Tcp(node)
         self.reader = self.tcp.socket.makefile("rb")
         self.sync = node.options.get("sync") != "0"
+        self.markers_kept = int(node.options.get("markers-kept", "-1"))
         self.last = 0
         # Answers come to subjects that begin with this.
         self.inbox = f"_INBOX.{os.urandom(8).hex()}"
@@ -95,6 +96,7 @@ class Sets(Client):
             "subjects": ["set.*.*", MARKER],
             "retention": "limits",
             "storage": "file",
+            "max_msgs_per_subject": self.markers_kept,
             "num_replicas": min(COPIES_MAX, len(self.server["connect_urls"])),
         }
         self.request(f"$JS.API.STREAM.CREATE.{STREAM}", json.dumps(stream))

@@ -2,7 +2,7 @@
 
 Usage: create.py PROGRAMS DATA PRIMARY OWN SYNC, with the folder of PostgreSQL's programs, the node's folder, the
 addresses of the primary and of this node, and the number of replicas for which a commit waits.
-The variable TRUSTED names the network that needs no password.
+The variable TRUSTED names the network that needs no password, and WAL_SEGMENT_MB the size of a log file.
 """
 
 import os
@@ -20,10 +20,12 @@ INTERVAL = 0.3
 def create(programs: str, folder: Path, sync: str) -> None:
     """Creates an empty database, with the settings that depend on version and options."""
     usual = ["--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C.UTF-8"]
+    segment_mb = int(os.environ.get("WAL_SEGMENT_MB", "16"))
+    usual.append(f"--wal-segsize={segment_mb}")
     command = [f"{programs}/initdb", *usual, "--no-sync", f"--pgdata={folder}"]
     subprocess.run(command, check=True)
     is_old = int((folder / "PG_VERSION").read_text()) < 13
-    settings = "wal_keep_segments = 32\n" if is_old else "wal_keep_size = 512MB\n"
+    settings = f"wal_keep_segments = {512 // segment_mb}\n" if is_old else "wal_keep_size = 512MB\n"
     if sync != "0":
         settings += f"synchronous_standby_names = 'ANY {sync} (*)'\n"
     (folder / "postgresql.auto.conf").write_text(settings)

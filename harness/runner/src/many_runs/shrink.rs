@@ -149,7 +149,7 @@ fn simulated(
         });
     }
     let before = before.to_released().0;
-    Ok(Reduced { run, before, effort: oracle.effort, fresh, stopped, world: None })
+    Ok(Reduced { run, before, effort: oracle.effort, fresh, needed: None, stopped, world: None })
 }
 
 fn live(
@@ -185,7 +185,8 @@ fn live(
     };
     let stopped = Some(why_stopped(context, &effort, fatal)).filter(|_| !smallest.is_complete);
     let before = original.to_released().0;
-    Ok(Reduced { run, before, effort, fresh: smallest.fresh, stopped, world: None })
+    let (fresh, needed) = (smallest.fresh, Some(smallest.needed));
+    Ok(Reduced { run, before, effort, fresh, needed, stopped, world: None })
 }
 
 /// The wanted failure as this run has it, or else its first.

@@ -33,6 +33,7 @@ mod world_timing;
 
 pub use consistency_model::isolation_levels;
 pub(crate) use files::{read_plan_text, with_absolute_paths};
+pub(crate) use machines::CRASH_MODEL;
 pub use needed_system::NeededSystem;
 pub(crate) use numbers::whole_number;
 pub use prepared_test::PreparedTest;
@@ -45,7 +46,7 @@ pub use schedule::{spec, spec_for_any_folder};
 pub(crate) use swarm::DrawnSettings;
 pub(crate) use system::is_jepsens_workload;
 pub use system::served_by;
-pub(crate) use system::{load, workload_names};
+pub(crate) use system::{load, workloads_of};
 
 use tribunal_engine::Fitting;
 use tribunal_history::anomalies::STALE_READ;

@@ -63,11 +63,13 @@ impl OptionRange {
     }
 
     /// Each doubling is equally likely, because a short run reaches only small thresholds.
-    fn draw(&self, random: &mut Random) -> String {
+    /// Of several `draws`, the smallest number counts.
+    fn draw(&self, draws: u32, random: &mut Random) -> String {
         match *self {
             OptionRange::Values(ref values) => random.pick(values).cloned().unwrap_or_default(),
             OptionRange::Numbers(min, max) => {
-                let zeros = random.between(max.leading_zeros().into(), min.leading_zeros().into());
+                let (least, most) = (max.leading_zeros().into(), min.leading_zeros().into());
+                let zeros = (0..draws).map(|_| random.between(least, most)).fold(least, u64::max);
                 let top = u64::MAX.checked_shr(zeros as u32).unwrap_or(0);
                 random.between(min.max(top.div_ceil(2)), max.min(top)).to_string()
             }
@@ -79,8 +81,19 @@ impl FolderSystem {
     /// Draws a value for each option that has a range. No promise to users.
     #[doc(hidden)]
     pub fn draw_options(&self, seed: Seed) -> Vec<(String, String)> {
+        self.draw_ranges(1, seed)
+    }
+
+    /// As [`FolderSystem::draw_options`], with most numbers in the lowest third of their doublings.
+    #[doc(hidden)]
+    pub fn draw_small_options(&self, seed: Seed) -> Vec<(String, String)> {
+        self.draw_ranges(3, seed)
+    }
+
+    fn draw_ranges(&self, draws: u32, seed: Seed) -> Vec<(String, String)> {
+        let random = |name: &str| seed.child(name).random();
         let ranges = self.described.ranges.iter();
-        ranges.map(|(name, it)| (name.clone(), it.draw(&mut seed.child(name).random()))).collect()
+        ranges.map(|(name, it)| (name.clone(), it.draw(draws, &mut random(name)))).collect()
     }
 }
 

@@ -143,6 +143,7 @@ impl RunningHunt<'_> {
         self.state.add_night(&self.night);
         let (mut report, tallies) = (self.report.clone(), &self.counts.tallies);
         add_memory(&mut report, self.search.memory());
+        report.notes.extend(self.search.advice());
         (report.nights, report.seconds) = (self.state.nights.clone(), self.night.seconds);
         report.page = self.folder.join(PAGE).display().to_string();
         let is_exact = self.planned.abilities().repeats_exactly || self.planned.is_virtual();

@@ -3,6 +3,7 @@
 //! A run is either new, or varies a kept run at the moment at which that reached something
 //! rare. The search sees only what any system shows, and never asks which bugs are planted.
 
+mod advice;
 mod candidate;
 mod cores;
 mod election_lines;
@@ -12,6 +13,7 @@ mod programs;
 mod reach;
 mod scope;
 mod sequences;
+mod sites;
 mod sizes;
 mod storms;
 #[cfg(test)]
@@ -22,18 +24,19 @@ mod yields;
 
 pub(crate) use candidate::Candidate;
 pub(crate) use memory::Memory;
-pub(crate) use programs::StorageTurn;
+pub(crate) use programs::{SiteTurn, StorageTurn};
 pub(crate) use reach::Reach;
 pub(crate) use scope::{Scope, Target};
 
 use std::collections::BTreeSet;
 
 use tribunal_history::{FaultProfile, Random, Seed, WorldTiming};
+use tribunal_workloads::Workload;
 
 use crate::failure::{Failure, usage};
 use crate::one_run::clusters::SIM;
 use crate::one_run::context::Context;
-use crate::one_run::plan::{PreparedTest, prepare, workload_names};
+use crate::one_run::plan::{PreparedTest, prepare, workloads_of};
 use crate::one_run::settings::Settings;
 use menu::Menu;
 use sequences::Sequences;
@@ -49,7 +52,7 @@ pub(crate) struct Search {
     given: Settings,
     /// The test with these settings and no faults.
     usual: PreparedTest,
-    workloads: Vec<&'static str>,
+    workloads: Vec<Workload>,
     menu: Menu,
     /// Numbers of nodes with which the system is known to work.
     sizes: BTreeSet<u16>,
@@ -77,8 +80,8 @@ impl Search {
             return Err(usage(message, "name the faults that they may get with --nemesis"));
         }
         let workloads = match settings.workload {
-            Some(_) => vec![usual.workload.name],
-            None => workload_names(&*usual.system)?,
+            Some(_) => vec![usual.workload],
+            None => workloads_of(&*usual.system)?,
         };
         let menu = Menu::new(&given, &usual)?;
         let sizes = sizes::stated(&usual);
@@ -147,6 +150,22 @@ impl Search {
             let candidate = programs::draw_storage(self, turn, &mut random)?;
             self.prepared(&candidate).map(|test| (candidate, test))
         })
+    }
+
+    /// As [`Search::propose`], for a site run. These have numbers of their own.
+    pub(crate) fn propose_at_site(
+        &self,
+        number: u64,
+        turn: &SiteTurn,
+    ) -> Result<(Candidate, PreparedTest), Failure> {
+        let mut random = self.seed.child_at("site run", number).random();
+        let mut draw = || {
+            let candidate = programs::draw_site(self, turn, &mut random)?;
+            self.prepared(&candidate).map(|test| (candidate, test))
+        };
+        let claimed = (0..DRAWS_MAX).find_map(|_| draw().ok().filter(|it| self.may_choose(&it.1)));
+        // A level of the claim may have room for no further fault.
+        claimed.map_or_else(|| self.propose(random.bits() >> 1), Ok)
     }
 
     fn draw(&self, number: u64, random: &mut Random) -> Result<(Candidate, PreparedTest), Failure> {

@@ -1,7 +1,7 @@
-//! Order of a hunt's runs: drawn, targeted and storage runs take turns.
+//! Order of a hunt's runs: drawn, targeted, storage and site runs take turns.
 
 use super::RunningHunt;
-use super::search::{Candidate, Search, StorageTurn, Target};
+use super::search::{Candidate, Search, SiteTurn, StorageTurn, Target};
 use crate::failure::Failure;
 use crate::one_run::plan::PreparedTest;
 
@@ -14,6 +14,7 @@ pub(super) enum Turn {
     Drawn(u64),
     Targeted(u64, Target),
     Storage(u64, StorageTurn),
+    Site(u64, Box<SiteTurn>),
 }
 
 impl Turn {
@@ -22,6 +23,7 @@ impl Turn {
             Turn::Drawn(number) => search.propose(*number),
             Turn::Targeted(number, target) => search.propose_targeted(*number, target),
             Turn::Storage(number, turn) => search.propose_storage(*number, *turn),
+            Turn::Site(number, turn) => search.propose_at_site(*number, turn),
         }
     }
 
@@ -45,7 +47,8 @@ impl Turns {
     }
 
     /// Runs of the next round; at least one. Targeted rounds alternate with those of the search, as
-    /// long as the hunt lacks a workload or a fault. Storage runs have fixed places between them.
+    /// long as the hunt lacks a workload or a fault. Storage runs and site runs have fixed places
+    /// between them.
     pub(super) fn next_round(
         &mut self,
         hunt: &mut RunningHunt<'_>,
@@ -58,7 +61,7 @@ impl Turns {
                 (self.next, self.is_targeted) = (self.next + round.len() as u64, true)
             }
             Turn::Targeted(..) => self.is_targeted = false,
-            Turn::Storage(..) => {}
+            Turn::Storage(..) | Turn::Site(..) => {}
         }
         round
     }
@@ -71,6 +74,9 @@ impl Turns {
         // Topics that an earlier hunt tried in vain come first.
         if let Some(turn) = hunt.search.storage_turn(taken).filter(|_| taken > 0 || !is_targeted) {
             return vec![Turn::Storage(next + taken, turn)];
+        }
+        if let Some(turn) = hunt.search.site_turn(taken) {
+            return vec![Turn::Site(next + taken, turn)];
         }
         let is_early = hunt.planned.is_virtual()
             && (1..UNTARGETED_WORLDS.min(hunt.planned.runs / 2)).contains(&taken);

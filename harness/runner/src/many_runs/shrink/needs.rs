@@ -1,12 +1,13 @@
 //! The faults of a failed run in words.
 
 use tribunal_history::{
-    Action, Direction, DiskFault, Effect, FaultRecord, FaultSpec, Hold, Link, Nanos,
-    PartitionShape, Phase, Place, PlannedKind, Targets,
+    Action, Direction, DiskFault, Effect, FaultFamily, FaultId, FaultRecord, FaultSpec, Hold, Link,
+    Nanos, PartitionShape, Phase, Place, PlannedKind, Targets,
 };
 
 use super::oracle::FailedRun;
 use super::roles::Hit;
+use crate::one_run::plan::CRASH_MODEL;
 use crate::one_run::run::FinishedRun;
 
 /// Largest number of faults in a sentence, and in a list.
@@ -17,11 +18,32 @@ const LINKS_MAX: usize = 4;
 
 /// A sentence such as `a pause of the leader for 7 s, then a cut of n2 for 500 ms`.
 pub(crate) fn needs(run: &FinishedRun) -> String {
-    let faults = needed_faults(run);
+    needs_among(run, None)
+}
+
+/// As [`needs`], but only counts the faults that are not `shown` to be needed.
+pub(super) fn needs_among(run: &FinishedRun, shown: Option<&[FaultId]>) -> String {
+    let all = FailedRun::new(None, &run.record, &run.trial.phases).faults;
+    // The heal of a failed sync loses what a power cut would.
+    let families = [FaultFamily::Power, FaultFamily::Disk];
+    let loses_data = all.iter().any(|(_, it)| families.contains(&it.planned.family));
+    let (needed, others): (Vec<_>, Vec<_>) =
+        all.into_iter().partition(|(_, it)| shown.is_none_or(|ids| ids.contains(&it.planned.id)));
+    let mut sentence = match (needed.is_empty(), others.len()) {
+        (_, 0) => sequence(&needed, run),
+        (true, 1) => "perhaps its one fault".to_owned(),
+        (true, count) => format!("perhaps some of its {count} faults"),
+        (false, 1) => format!("{}, and perhaps 1 other fault", sequence(&needed, run)),
+        (false, count) => format!("{}, and perhaps {count} other faults", sequence(&needed, run)),
+    };
     match due_holds(run).as_slice() {
-        [] => faults,
-        [hold] => format!("{faults}, with {}", hold_phrase(hold)),
-        holds => format!("{faults}, with {} holds of threads", holds.len()),
+        [] => {}
+        [hold] => sentence += &format!(", with {}", hold_phrase(hold)),
+        holds => sentence += &format!(", with {} holds of threads", holds.len()),
+    }
+    match run.trial.plan.options.get(CRASH_MODEL).filter(|_| loses_data) {
+        Some(model) => format!("{sentence}, under {CRASH_MODEL}={model}"),
+        None => sentence,
     }
 }
 
@@ -37,8 +59,7 @@ fn hold_phrase(Hold { node, call, side, duration, .. }: &Hold) -> String {
     format!("a thread{node} held for {} {side} a {call}", brief(*duration))
 }
 
-fn needed_faults(run: &FinishedRun) -> String {
-    let faults = FailedRun::new(None, &run.record, &run.trial.phases).faults;
+fn sequence(faults: &[(Nanos, FaultRecord)], run: &FinishedRun) -> String {
     let (mut sentence, mut healed) = (String::new(), None);
     for (start, fault) in faults.iter().take(SENTENCE_FAULTS_MAX) {
         sentence += match healed {

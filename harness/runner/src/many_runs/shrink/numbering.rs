@@ -9,12 +9,8 @@ use crate::one_run::plan::fix_faults;
 /// The plan with its faults numbered from 1. A fault's number seeds its random choices, so this is
 /// a new candidate, which may not fail.
 pub(super) fn renumbered(plan: &RunPlan) -> RunPlan {
-    let mut faults: Vec<_> = plan.faults.iter().cloned().flat_map(FaultSpec::into_parts).collect();
-    // A fault must stay behind those to which it refers.
-    if faults.iter().all(|it| matches!(it.at, At::Time(_)) && it.place.is_none()) {
-        faults.sort_by_key(FaultSpec::start);
-    }
-    let numbers: BTreeMap<_, _> = faults.iter().map(|it| it.id).zip((1..).map(FaultId)).collect();
+    let mut faults = in_order(plan);
+    let numbers = numbers(&faults);
     let renumber = |id: &mut FaultId| *id = numbers.get(id).copied().unwrap_or(*id);
     for fault in &mut faults {
         renumber(&mut fault.id);
@@ -30,4 +26,30 @@ pub(super) fn renumbered(plan: &RunPlan) -> RunPlan {
         fix_faults(&mut next);
     }
     next
+}
+
+/// Numbers that the chosen faults of a plan have in the `result`, which is that plan with or
+/// without new numbers.
+pub(super) fn numbers_in(
+    result: &RunPlan,
+    plan: &RunPlan,
+    is_chosen: impl Fn(FaultId) -> bool,
+) -> Vec<FaultId> {
+    let chosen = plan.faults.iter().filter(|it| is_chosen(it.id)).cloned();
+    let ids = chosen.flat_map(FaultSpec::into_parts).map(|it| it.id);
+    let numbers = if result == plan { BTreeMap::new() } else { numbers(&in_order(plan)) };
+    ids.map(|id| numbers.get(&id).copied().unwrap_or(id)).collect()
+}
+
+fn in_order(plan: &RunPlan) -> Vec<FaultSpec> {
+    let mut faults: Vec<_> = plan.faults.iter().cloned().flat_map(FaultSpec::into_parts).collect();
+    // A fault must stay behind those to which it refers.
+    if faults.iter().all(|it| matches!(it.at, At::Time(_)) && it.place.is_none()) {
+        faults.sort_by_key(FaultSpec::start);
+    }
+    faults
+}
+
+fn numbers(faults: &[FaultSpec]) -> BTreeMap<FaultId, FaultId> {
+    faults.iter().map(|it| it.id).zip((1..).map(FaultId)).collect()
 }

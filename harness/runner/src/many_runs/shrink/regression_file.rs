@@ -94,7 +94,7 @@ pub(super) fn write_around(
         tribunal_regression: VERSION,
         failure: failure.map(|it| it.kind().to_string()).unwrap_or_default(),
         signature: failure.map(|it| it.identity().signature().clone()),
-        needs: needs(run),
+        needs: trial.shrink_summary().and_then(|it| it.needs).unwrap_or_else(|| needs(run)),
         failed: format!("{failed} of {tried} runs"),
         runs: repetitions((failed, tried)).max(least) as i64,
         effective_faults,

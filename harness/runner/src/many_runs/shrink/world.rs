@@ -64,7 +64,8 @@ pub(super) fn shrink(
     let stopped = Some(why_stopped(context, &effort, fatal)).filter(|_| !smallest.is_complete);
     let (before, timing) = (plan.to_released().0, plan.timing);
     let world = Some(InWorld { around: smallest.around, operations, timing, has_passed });
-    Ok(Reduced { run, before, effort, fresh: smallest.fresh, stopped, world })
+    let (fresh, needed) = (smallest.fresh, Some(smallest.needed));
+    Ok(Reduced { run, before, effort, fresh, needed, stopped, world })
 }
 
 /// Repeats a try as an ordinary run, which has a second run and a full report. `None` if it passes.

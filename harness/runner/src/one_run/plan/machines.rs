@@ -14,9 +14,10 @@ use crate::failure::{Failure, usage};
 use crate::one_run::clusters::{Driver, KUBERNETES, SSH};
 use crate::one_run::plan::{PreparedTest, whole_number, world_timing};
 
+/// Option that says what a power cut may lose.
+pub(crate) const CRASH_MODEL: &str = "crash-model";
 /// Options of the disks of unmodified programs.
-pub(crate) const DISK_OPTIONS: &[&str] =
-    &["crash-model", "disk-faults", "disk-mb", "sync-delay-ms"];
+pub(crate) const DISK_OPTIONS: &[&str] = &[CRASH_MODEL, "disk-faults", "disk-mb", "sync-delay-ms"];
 /// Largest size of a disk in MiB.
 const DISK_MB_MAX: i64 = 1 << 20;
 
@@ -110,7 +111,7 @@ impl PreparedTest {
 
     fn disk_options(&self) -> Result<DiskOptions, Failure> {
         let mut options = DiskOptions::default();
-        if let Some(name) = self.disk_option("crash-model") {
+        if let Some(name) = self.disk_option(CRASH_MODEL) {
             let refuse = |reason| {
                 usage(format!("--option crash-model: {reason}"), "see `tribunal help disks`")
             };
@@ -144,7 +145,7 @@ impl PreparedTest {
 
     /// Whether the nodes can get the equipment of power cuts unasked. It finds the data that a wipe
     /// misses.
-    fn can_watch_files(&self) -> bool {
+    pub(crate) fn can_watch_files(&self) -> bool {
         matches!(self.cluster.driver, Driver::Namespaces | Driver::World)
             && self.system.programs().is_some_and(|it| self.disk_for_file_times(it).is_some())
     }

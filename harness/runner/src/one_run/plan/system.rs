@@ -97,16 +97,12 @@ fn workload(
     ))
 }
 
-/// Names of all workloads that a system can serve.
+/// All workloads that a system can serve.
 ///
 /// # Errors
 /// If its folder defines an invalid one.
-pub(crate) fn workload_names(system: &dyn SystemUnderTest) -> Result<Vec<&'static str>, Failure> {
-    Ok(own_workloads(system)?
-        .into_iter()
-        .chain(served(system))
-        .map(|it| it.name)
-        .collect::<Vec<_>>())
+pub(crate) fn workloads_of(system: &dyn SystemUnderTest) -> Result<Vec<Workload>, Failure> {
+    Ok(own_workloads(system)?.into_iter().chain(served(system)).copied().collect())
 }
 
 /// Determines the system.

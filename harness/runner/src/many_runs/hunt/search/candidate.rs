@@ -14,6 +14,8 @@ use crate::released::schedule_file::WrittenSchedule;
 pub(super) const LOAD: &str = "load";
 /// Its value for a storm in unmodified programs.
 pub(super) const STORM_LOAD: &str = "storm";
+/// Its value for a run that repeats another up to a site.
+pub(super) const SITE_LOAD: &str = "site";
 
 /// Everything that the search chooses for a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,6 +73,11 @@ impl Candidate {
 
     pub(super) fn is_storm(&self) -> bool {
         self.flags.get(LOAD).is_some_and(|it| it == STORM_LOAD)
+    }
+
+    /// Whether faults can be added. A run that fits its faults has no schedule beforehand.
+    pub(super) fn has_schedule(&self) -> bool {
+        !self.steps.is_empty() || !self.flags.contains_key("nemesis") && self.load > Nanos::ZERO
     }
 
     /// Words for the kind of a run in a world, which has reached these things.

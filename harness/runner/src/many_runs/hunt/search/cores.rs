@@ -195,7 +195,7 @@ fn pace(search: &Search, config: Option<&Config>, elects: bool, random: &mut Ran
 /// Draws what a swarm draws, and also the workload and its keys.
 fn settings(search: &Search, random: &mut Random) -> Candidate {
     let (usual, mut candidate) = (&search.usual, Candidate::new(random));
-    let workload = random.pick(&search.workloads).copied().filter(|_| random.chance(4, 5));
+    let workload = random.pick(&search.workloads).map(|it| it.name).filter(|_| random.chance(4, 5));
     let workload = workload.unwrap_or(usual.workload.name);
     candidate.set("workload", &workload);
     // Small clusters run faster, and fewer nodes must be in the right state at once.

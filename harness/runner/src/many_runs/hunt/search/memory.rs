@@ -1,12 +1,15 @@
 //! Memory of a hunt: how often it reached each thing, and the runs that reached rare ones.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::{Action, Nanos, Random, Trigger};
+use tribunal_history::{Action, MachinePart, Nanos, Random, Trigger};
 
 use super::election_lines::ElectionLines;
 use super::menu::weighted;
 use super::programs::MeasuredTimes;
 use super::reach::{Point, SORTS, THINGS, THINGS_OF_SORT};
+use super::sites::Sites;
 use super::yields::{Yield, Yields};
 use super::{Candidate, Reach};
 
@@ -37,6 +40,14 @@ pub(crate) struct Memory {
     pub(super) times: MeasuredTimes,
     #[serde(default, skip_serializing_if = "ElectionLines::is_empty")]
     pub(super) election_lines: ElectionLines,
+    #[serde(default, skip_serializing_if = "Sites::is_empty")]
+    pub(super) sites: Sites,
+    /// Number of worlds whose syncs and renames were seen.
+    #[serde(default)]
+    pub(super) runs_with_disks: u32,
+    /// Shapes of the successful answers of each workload.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) answers: BTreeMap<String, BTreeSet<String>>,
 }
 
 /// Run that was the first to reach something.
@@ -123,6 +134,9 @@ impl Memory {
     pub(crate) fn absorb(&mut self, other: Memory) {
         self.times.absorb(other.times);
         self.election_lines.absorb(other.election_lines);
+        self.sites.absorb(other.sites);
+        self.runs_with_disks = self.runs_with_disks.max(other.runs_with_disks);
+        self.answers.extend(other.answers);
         for (ours, theirs) in self.counts.0.iter_mut().zip(other.counts.0) {
             *ours = theirs.max(*ours);
         }
@@ -143,10 +157,24 @@ impl Memory {
     pub(super) fn learn(&mut self, mut candidate: Candidate, reach: Reach) -> usize {
         let Reach { mut points, events, began, cost, times, is_unknown, world } = reach;
         let (cost, is_virtual) = (RUN_COST.saturating_add(cost), world.is_some());
+        candidate.steps.retain(|step| {
+            let time = began.iter().find(|(id, _)| *id == step.fault.id);
+            step.began = time.map_or(Nanos::MAX, |(_, time)| *time);
+            // In a world, a fault that never began may still have asked the nodes for roles.
+            time.is_some() || is_virtual
+        });
         if let Some(world) = world {
-            candidate.load_began = world.load_began;
+            let has_disk = world.equipment.contains(&MachinePart::Disk);
+            self.runs_with_disks = self.runs_with_disks.saturating_add(has_disk.into());
+            (candidate.load_began, candidate.timing.equipment) =
+                (world.load_began, world.equipment);
             self.election_lines.add(world.election_lines);
+            // A run that served too little would do so again.
+            if !is_unknown {
+                self.sites.learn(&candidate, cost, world.sites);
+            }
         }
+        self.learn_answers(&candidate, &events);
         let mut gain = 0.0;
         // In a storm an election has often begun before the cut, and a branch repeats its parent.
         if !(is_virtual && (candidate.is_varied || candidate.is_storm())) {
@@ -173,16 +201,19 @@ impl Memory {
         }
         let new = points.len();
         if new > 0 {
-            candidate.steps.retain(|step| {
-                let time = began.iter().find(|(id, _)| *id == step.fault.id);
-                step.began = time.map_or(Nanos::MAX, |(_, time)| *time);
-                // In a world, a fault that never began may still have asked the nodes for roles.
-                time.is_some() || is_virtual
-            });
             let points: Vec<_> = points.into_iter().step_by(new.div_ceil(POINTS_MAX)).collect();
             self.keep(Kept { candidate, points, cost });
         }
         new
+    }
+
+    /// A workload has few functions, which bounds these lists.
+    fn learn_answers(&mut self, candidate: &Candidate, events: &[KnownEvent]) {
+        let Some(workload) = candidate.flags.get("workload") else { return };
+        let ok = Trigger::new(Action::Answers, "ok");
+        let answers = events.iter().filter(|it| it.action == ok.event && ok.is_in(&it.shape));
+        let known = self.answers.entry(workload.clone()).or_default();
+        known.extend(answers.map(|it| it.shape.clone()));
     }
 
     /// Entry for this kind of event; `None` if there is no room for another.

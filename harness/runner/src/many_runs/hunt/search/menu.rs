@@ -1,6 +1,6 @@
 //! Nemeses from which a hunt draws its faults.
 
-use tribunal_history::{Claim, ClaimLevel, DiskFault, FaultFamily, Random};
+use tribunal_history::{Claim, ClaimLevel, DiskFault, FaultFamily, OwnFault, PlannedKind, Random};
 use tribunal_nemesis::{AimedSpec, ChangingMembers, NEMESES, NemesisInfo};
 
 use super::sizes;
@@ -20,6 +20,8 @@ pub(super) struct Item {
     pub(super) spec: AimedSpec,
     pub(super) info: &'static NemesisInfo,
     pub(super) is_own: bool,
+    /// Whether it is an own fault during which its node goes on serving.
+    pub(super) is_command: bool,
 }
 
 impl Item {
@@ -55,9 +57,15 @@ impl Menu {
         for name in list.split(',') {
             let (spec, is_own) = (aimed_spec(name, &names)?, names.own(name).is_some());
             let info = spec.nemeses().next();
-            items.extend(info.map(|info| Item { name: name.to_owned(), spec, info, is_own }));
+            let is_command = names.own(name.split(':').next().unwrap_or(name));
+            let (name, is_command) = (name.to_owned(), is_command.is_some_and(self::is_command));
+            items.extend(info.map(|info| Item { name, spec, info, is_own, is_command }));
         }
         Ok(Menu { items, is_given: given.nemesis.is_some() })
+    }
+
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.items.iter().any(|item| item.name == name)
     }
 
     /// Whether the user has named a fault for which this test has too few nodes.
@@ -86,6 +94,11 @@ impl Menu {
         };
         self.items.iter().filter(fits).collect()
     }
+}
+
+/// Whether the targets of this fault go on serving.
+pub(super) fn is_command(fault: &OwnFault) -> bool {
+    fault.kind == PlannedKind::HandOver
 }
 
 /// Whether a level covers each kind of disk fault that this nemesis draws.

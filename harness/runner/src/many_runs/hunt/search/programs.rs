@@ -3,9 +3,13 @@
 //! An hour holds some hundred live runs, too few to find good settings by feedback alone. So a
 //! round has one run of each [style](styles::STYLES), and then one variation of a kept run.
 
+mod absences;
 mod fault_pool;
+mod maintenance;
 mod partial;
+mod plain_faults;
 mod shapes;
+mod site_runs;
 mod storage;
 mod styles;
 #[cfg(test)]
@@ -14,18 +18,22 @@ mod times;
 mod worlds;
 
 pub(super) use partial::with_partial_faults;
+pub(crate) use site_runs::SiteTurn;
+pub(super) use site_runs::draw_site;
 pub(crate) use storage::StorageTurn;
 pub(super) use storage::draw_storage;
 pub(super) use times::MeasuredTimes;
 
+use tribunal_disk::CrashModel;
 use tribunal_history::{Nanos, Random, Seed};
 use tribunal_systems::Foreign;
+use tribunal_workloads::Workload;
 
 use super::menu::{self, Item};
 use super::sequences::Sequences;
 use super::{Candidate, Search, Target};
 use crate::failure::Failure;
-use crate::one_run::plan::PreparedTest;
+use crate::one_run::plan::{CRASH_MODEL, PreparedTest};
 use fault_pool::FaultPool;
 use styles::{Faults, STYLES, Style};
 
@@ -34,7 +42,7 @@ const CALM_LOAD: Nanos = Nanos::from_secs(15);
 /// Number of nemeses of a run with fitted faults.
 const NEMESES_PER_RUN: usize = 3;
 
-/// Consecutive numbers go through all pairs of a style and a workload.
+/// Consecutive numbers go through all pairs of a style and a kind of workload.
 pub(super) fn draw(
     search: &Search,
     number: u64,
@@ -59,7 +67,7 @@ pub(super) fn draw(
     // Later rounds also pair the faults of one style with the clients of another.
     let other = random.pick(&STYLES).filter(|_| round > 1 && random.chance(1, 3));
     other.unwrap_or(style).clients.draw(&mut candidate, &times, random);
-    draw_options(search, &mut candidate, random);
+    draw_options(search, &mut candidate, false, random);
     let test = choose_workload(search, &mut candidate, round + row)?;
     (candidate.pace, candidate.level) = (times.failover, level(search, &test, random));
     let mut source = Sequences::new(search, &test, &candidate, random);
@@ -71,6 +79,10 @@ pub(super) fn draw(
         }
         Faults::Sequences(_) if !pool.is_empty() => {
             candidate.load = load(times.load(round));
+            if source.random.chance(1, 2) {
+                let span = Nanos::ZERO..candidate.load;
+                maintenance::add(&mut candidate, span, (1, times), &mut source);
+            }
             shapes::fill(&mut candidate, style, &pool, times, &mut source);
         }
         _ => candidate.set("nemesis", &nemeses_in_turn(&source, pool.is_given, round + row)),
@@ -116,15 +128,21 @@ fn nodes(search: &Search, style: &Style, round: usize, random: &mut Random) -> O
     }
 }
 
-/// Of the system's own options, only those with a range are varied.
-fn draw_options(search: &Search, candidate: &mut Candidate, random: &mut Random) {
+/// Of the system's own options, only those with a range are varied; if `are_small`, mostly near
+/// its lower end.
+fn draw_options(search: &Search, candidate: &mut Candidate, are_small: bool, random: &mut Random) {
     let Some(folder) = search.usual.system.folder() else { return };
     // A slow sync widens the gap between an early answer and its durability.
     if random.chance(1, 2) {
         candidate.set_option("sync-delay-ms", &5);
     }
+    if random.chance(1, 4) {
+        candidate.set_option(CRASH_MODEL, &CrashModel::Names);
+    }
     candidate.options.retain(|name, _| folder.options().iter().all(|(own, _)| own != name));
-    candidate.options.extend(folder.draw_options(Seed(random.bits())));
+    let seed = Seed(random.bits());
+    let drawn = if are_small { folder.draw_small_options(seed) } else { folder.draw_options(seed) };
+    candidate.options.extend(drawn);
 }
 
 /// Sets the workload of this turn, or the usual one if that contradicts a setting. Turn 0 has the
@@ -134,13 +152,26 @@ fn choose_workload(
     candidate: &mut Candidate,
     turn: usize,
 ) -> Result<PreparedTest, Failure> {
-    let (names, usual) = (&search.workloads, search.usual.workload.name);
-    let first = names.iter().position(|name| *name == usual).unwrap_or(0);
-    candidate.set("workload", names.get((first + turn) % names.len().max(1)).unwrap_or(&usual));
+    let usual = search.usual.workload.name;
+    candidate.set("workload", &workload_in_turn(&search.workloads, usual, turn));
     search.without_faults(candidate).or_else(|_| {
         candidate.set("workload", &usual);
         search.without_faults(candidate)
     })
+}
+
+/// Workloads with the same functions reach the same code, so they share their turns.
+fn workload_in_turn(workloads: &[Workload], usual: &'static str, turn: usize) -> &'static str {
+    let first = workloads.iter().position(|it| it.name == usual).unwrap_or(0);
+    let mut kinds: Vec<Vec<&Workload>> = Vec::new();
+    for workload in workloads[first..].iter().chain(&workloads[..first]) {
+        match kinds.iter_mut().find(|kind| kind[0].functions == workload.functions) {
+            Some(kind) => kind.push(workload),
+            None => kinds.push(vec![workload]),
+        }
+    }
+    let kind = turn.checked_rem(kinds.len()).map(|at| &kinds[at]);
+    kind.map_or(usual, |kind| kind[turn / kinds.len() % kind.len()].name)
 }
 
 /// A strict claim holds all promises under any fault, so its runs get the widest level.

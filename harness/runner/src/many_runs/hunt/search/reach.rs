@@ -1,16 +1,20 @@
 //! Things that a run has reached. They leave out the names of nodes, times and absolute numbers, so
 //! that two runs which did the same reach the same.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{Moment, MomentKind, Timeline, hit_nodes};
 use tribunal_history::assertions::Assertion;
 use tribunal_history::{
-    Action, Digest, FaultFamily, FaultId, LogPosition, Nanos, NodeId, Phase, Record, Trial, Verdict,
+    Action, Digest, FaultFamily, FaultId, LogPosition, MachinePart, Nanos, NodeId, Phase, Record,
+    Trial, Verdict,
 };
 
 use super::election_lines::ElectionLines;
 use super::memory::KnownEvent;
 use super::programs::MeasuredTimes;
+use super::sites::SeenSites;
 use crate::one_run::plan::PreparedTest;
 
 /// Names of the sorts of things, in the order of [`ThingSort`].
@@ -64,6 +68,8 @@ pub(crate) struct Reach {
 pub(super) struct WorldReach {
     pub(super) load_began: Nanos,
     pub(super) election_lines: ElectionLines,
+    pub(super) sites: SeenSites,
+    pub(super) equipment: BTreeSet<MachinePart>,
 }
 
 /// State of a node according to the observations so far.
@@ -115,9 +121,22 @@ impl Reach {
         let span = (load.began, load.ended.unwrap_or(Nanos::MAX));
         let times =
             test.system.programs().map(|_| MeasuredTimes::of(span, &record.faults, timeline));
-        let world = test.cluster.is_virtual().then(|| WorldReach {
-            load_began: load.began,
-            election_lines: ElectionLines::of(timeline, span),
+        let world = test.cluster.is_virtual().then(|| {
+            let topology = test.test().topology(test.plan.nodes);
+            let harmed = NodeId::all(test.plan.nodes).filter(|node| topology.is_harmed(*node));
+            let sites = SeenSites::of(timeline, &record.faults, &Vec::from_iter(harmed), span);
+            let equipment = test.test().timing.equipment.clone();
+            WorldReach {
+                load_began: load.began,
+                election_lines: ElectionLines::of(timeline, span),
+                // A fault that waits for a sync would give the run other disks.
+                sites: if equipment.contains(&MachinePart::Disk) {
+                    sites
+                } else {
+                    sites.without_files()
+                },
+                equipment,
+            }
         });
         Reach {
             world,

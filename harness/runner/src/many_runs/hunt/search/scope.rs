@@ -48,7 +48,7 @@ pub(crate) struct Scope {
 impl Scope {
     pub(crate) fn of(search: &Search) -> Scope {
         let mut scope = Scope::default();
-        for &workload in &search.workloads {
+        for workload in search.workloads.iter().map(|it| it.name) {
             scope.claimed.insert(Topic::Workload(workload.to_owned()));
             let mut candidate = Candidate::default();
             candidate.set("workload", &workload);

@@ -1,5 +1,6 @@
 //! Draws faults, and ties them to events and to each other.
 
+use tribunal_engine::is_doubted_after_hold;
 use tribunal_history::{
     Action, ClaimLevel, Effect, FaultFamily, FaultLimit, FaultSpec, Nanos, NodeId, PacketFault,
     PartitionShape, Place, PlannedKind, Random, Seed, Targets, Trigger,
@@ -155,13 +156,30 @@ impl<'a> Sequences<'a> {
         }
     }
 
-    /// Leaves out the faults from which a program must recover before the next one comes.
+    /// Leaves out the faults from which a program must recover before the next one comes. Own
+    /// faults stay, because a run takes nodes out one at a time.
     pub(super) fn keep_repeatable(&mut self) {
         use FaultFamily::{Disk, DiskLoss, Membership};
         if self.test.system.programs().is_some() {
             self.items
-                .retain(|it| !it.is_own && !matches!(it.info.family, Disk | DiskLoss | Membership));
+                .retain(|it| it.is_own || !matches!(it.info.family, Disk | DiskLoss | Membership));
         }
+    }
+
+    /// Whether the run may have faults of this nemesis, with any targets.
+    pub(super) fn has_item(&self, name: &str) -> bool {
+        self.items.iter().any(|item| item.name == name)
+    }
+
+    /// Draws a successful answer that earlier runs of this workload had.
+    pub(super) fn answer(&mut self) -> Option<Trigger> {
+        let shapes = Vec::from_iter(self.memory.answers.get(&self.test.plan.workload)?);
+        self.random.pick(&shapes).map(|shape| Trigger::new(Action::Answers, shape))
+    }
+
+    /// Whether threads or messages may be late by seconds. No promise about time allows for that.
+    pub(super) fn may_lag(&self) -> bool {
+        self.test.claim().rungs.iter().all(|it| !is_doubted_after_hold(it.promise))
     }
 
     /// Nodes that faults may choose.
@@ -256,7 +274,7 @@ impl<'a> Sequences<'a> {
         self.fault_of(item)
     }
 
-    fn fault_of(&mut self, item: &Item) -> Option<FaultSpec> {
+    pub(super) fn fault_of(&mut self, item: &Item) -> Option<FaultSpec> {
         // Some nemeses draw other kinds in later turns.
         let mut steps = self.generate(item, Nanos::from_secs(1), Nanos::from_secs(3));
         let is_live = self.test.system.programs().is_some();
@@ -271,7 +289,7 @@ impl<'a> Sequences<'a> {
             // The crash should come near the fault's start, which has been chosen with care.
             *count = 1 + (*count - 1) % 6;
         }
-        step.overlaps = is_movable(&step);
+        step.overlaps = is_movable(&step) || item.is_command;
         if let Targets::Turn(_) = step.targets {
             step.targets = Targets::One;
         }
@@ -420,9 +438,10 @@ impl<'a> Sequences<'a> {
     }
 }
 
-/// A slow network for the whole load is the first fault of its run.
+/// A slow network for the whole load is the first fault of its run, apart from commands.
 fn world_hop(candidate: &Candidate) -> Nanos {
-    match candidate.steps.first().map(|step| step.fault.kind()) {
+    let first = candidate.steps.iter().find(|step| step.fault.own_name().is_none());
+    match first.map(|step| step.fault.kind()) {
         Some(PlannedKind::Packet { fault, .. }) => WORLD_HOP + fault.delay,
         _ => WORLD_HOP,
     }

@@ -1,6 +1,5 @@
 //! Holds of threads, and other orders of threads, for runs in worlds.
 
-use tribunal_engine::is_doubted_after_hold;
 use tribunal_history::{FaultFamily, HeldCall, Hold, HoldSide, Nanos, Seed};
 
 use super::reach::Point;
@@ -43,10 +42,9 @@ pub(super) fn branch(candidate: &mut Candidate, point: Point, source: &mut Seque
 /// A hold without its time and its node.
 fn hold(source: &mut Sequences<'_>) -> Hold {
     // A long hold is a pause, which must neither weaken the claim nor go beyond `--nemesis`.
-    let may_pause = source.items.iter().any(|item| item.name == "pause")
-        && source.test.claim().rungs.iter().all(|it| {
-            it.faults.contains(&FaultFamily::Pause) && !is_doubted_after_hold(it.promise)
-        });
+    let may_pause = source.has_item("pause")
+        && source.may_lag()
+        && source.test.claim().rungs.iter().all(|it| it.faults.contains(&FaultFamily::Pause));
     let random = &mut *source.random;
     let most = if may_pause && random.chance(2, 3) { LONG_MAX } else { Hold::BRIEF_MAX };
     Hold {

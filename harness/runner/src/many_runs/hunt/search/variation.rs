@@ -55,6 +55,15 @@ fn waiting_by(candidate: &Candidate, time: Nanos) -> Vec<FaultId> {
     waiting.map(|step| step.fault.id).collect()
 }
 
+/// Removes the faults that a world does not need to repeat the run up to this time.
+pub(super) fn keep_until(candidate: &mut Candidate, time: Nanos) {
+    let waiting = waiting_by(candidate, time);
+    candidate.steps.retain(|step| step.began <= time || waiting.contains(&step.fault.id));
+    let end = candidate.load_began + time;
+    candidate.timing.holds.retain(|hold| hold.at <= end);
+    candidate.timing.branches.retain(|branch| branch.at <= end);
+}
+
 /// Keeps the run up to the point, and goes on with other faults.
 fn branch(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
     let keeps_rest = source.random.chance(1, 3);

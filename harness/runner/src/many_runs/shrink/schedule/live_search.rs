@@ -4,13 +4,13 @@
 //! When a candidate is accepted, the runs of other steps go on. Those steps that fail too are then
 //! tried together, which removes several faults in the time of two runs.
 
-use tribunal_history::RunPlan;
+use tribunal_history::{FaultId, RunPlan};
 
 use super::evidence::ExpectedRate;
 use super::first_candidates;
 use super::steps::{self, ScheduleStep};
 use super::tries::{Outcome, Purpose, Tries, Try};
-use crate::many_runs::shrink::numbering::renumbered;
+use crate::many_runs::shrink::numbering::{numbers_in, renumbered};
 use crate::many_runs::shrink::oracle::{Count, FailedRun, Oracle, Stopped};
 
 /// Share of the budget after which no further step begins. The rest measures the result.
@@ -28,6 +28,8 @@ pub(in crate::many_runs::shrink) struct Smallest {
     pub candidate: RunPlan,
     /// Runs of the candidate after it was chosen. Those that chose it would overstate its rate.
     pub fresh: Count,
+    /// Faults whose removal has lost the failure.
+    pub needed: Vec<FaultId>,
     /// Whether every step was tried.
     pub is_complete: bool,
 }
@@ -50,13 +52,15 @@ pub(in crate::many_runs::shrink) fn shrink_live(
     };
     // After a stop, the smallest plan so far is the result.
     let _ = search.run();
-    let Accepted { plan, measured, .. } = search.accepted.pop()?;
+    let Accepted { plan, measured, rejected, .. } = search.accepted.pop()?;
     let fresh = search.tries.fresh();
     let (candidate, fresh) = match fresh.failed > 0 || measured == plan {
         true => (measured, fresh),
-        false => (plan, Count::default()),
+        false => (plan.clone(), Count::default()),
     };
-    Some(Smallest { candidate, fresh, is_complete: search.open.is_empty() })
+    let is_needed = |id| rejected.iter().any(|step| step.removes_only(id, &plan));
+    let needed = numbers_in(&candidate, &plan, is_needed);
+    Some(Smallest { candidate, fresh, needed, is_complete: search.open.is_empty() })
 }
 
 /// Candidate that has failed often enough.

@@ -5,7 +5,7 @@ use tribunal_history::{FaultId, Nanos, RunPlan};
 use super::edits::{self, GAP, rounded_up};
 use super::suspects::nearest_first;
 use crate::many_runs::shrink::oracle::FailedRun;
-use crate::one_run::plan::fix_faults;
+use crate::one_run::plan::{CRASH_MODEL, fix_faults};
 
 /// Faults of this duration or less are not halved.
 const SHORT_FAULT: Nanos = Nanos::from_millis(500);
@@ -30,6 +30,8 @@ pub(super) enum ScheduleStep {
     HalvedFault(FaultId),
     FewerClients,
     FewerKeys,
+    /// Let power cuts lose only what the usual crash model loses.
+    UsualCrashModel,
     /// Several steps, of which only the last may move faults.
     Together(Vec<ScheduleStep>),
 }
@@ -45,6 +47,7 @@ pub(super) fn by_gain(candidate: &RunPlan, failed: &FailedRun) -> Vec<ScheduleSt
     steps.extend([ScheduleStep::EarlierEnd, ScheduleStep::ClosedGaps].into_iter().filter(|step| {
         step.of(candidate, failed).settings.time_limit.times(2) <= candidate.settings.time_limit
     }));
+    steps.push(ScheduleStep::UsualCrashModel);
     let (suspects, mut ranked) = (nearest_first(failed, candidate.settings.nodes), ids.clone());
     ranked.sort_by_cached_key(|id| suspects.iter().position(|it| it == id).unwrap_or(usize::MAX));
     let kept = NEAREST.into_iter().filter(|count| 2 * count < ids.len());
@@ -102,6 +105,12 @@ impl ScheduleStep {
     /// Whether the step deserves another try after a removal, which leaves new idle time.
     pub(super) const fn removes_idle_time(&self) -> bool {
         matches!(self, ScheduleStep::EarlierEnd | ScheduleStep::ClosedGaps)
+    }
+
+    /// Whether the step removes this fault of a plan, and no other.
+    pub(super) fn removes_only(&self, id: FaultId, plan: &RunPlan) -> bool {
+        let ScheduleStep::Without(ids) = self else { return false };
+        plan.faults.iter().map(|it| it.id).filter(|it| ids.contains(it)).eq([id])
     }
 
     /// Whether [`ScheduleStep::of`] gives another plan.
@@ -166,6 +175,9 @@ impl ScheduleStep {
                 next.settings.concurrency = nodes.max(clients / 4)
             }
             ScheduleStep::FewerClients => next.settings.concurrency = clients.div_ceil(2),
+            ScheduleStep::UsualCrashModel => {
+                next.settings.options.remove(CRASH_MODEL);
+            }
             ScheduleStep::FewerKeys => {
                 let keys = (clients / CLIENTS_PER_KEY).clamp(1, 16);
                 let given =

@@ -1,9 +1,10 @@
 //! Order in which faults are suspected. It only says what to try first; runs decide what stays.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use tribunal_engine::hit_nodes;
-use tribunal_history::{FaultId, FaultRecord, Nanos};
+use tribunal_history::{FaultId, FaultRecord, Nanos, RunPlan};
 
 use super::edits::{BACKGROUND, end_of};
 use crate::many_runs::shrink::oracle::FailedRun;
@@ -20,13 +21,33 @@ pub(super) fn nearest_first(failed: &FailedRun, nodes: u16) -> Vec<FaultId> {
         let (start, record) = fault;
         let moments = failed.moments.iter().chain(&failed.at);
         let nearest = moments.map(|moment| distance(fault, *moment)).min().unwrap_or_default();
-        let hit = record.resolved.as_ref().map(|it| hit_nodes(it, nodes)).unwrap_or_default();
-        let is_on_accused = hit.iter().any(|node| failed.accused.contains(node));
-        let factor = if is_on_accused { 1 } else { SPARED_FACTOR };
+        let factor = if hits_accused(record, failed, nodes) { 1 } else { SPARED_FACTOR };
         let is_late = failed.at.is_some_and(|at| at < *start);
         (is_late, (nearest + DISTANCE_MIN).times(factor), Reverse(*start))
     });
     faults.into_iter().map(|(_, record)| record.planned.id).collect()
+}
+
+pub(super) fn on_accused_nodes(failed: &FailedRun, nodes: u16) -> Vec<FaultId> {
+    let faults = failed.faults.iter().map(|(_, it)| it);
+    faults.filter(|it| hits_accused(it, failed, nodes)).map(|it| it.planned.id).collect()
+}
+
+/// Faults with the same family or own name. The kind farthest from the violation comes first.
+pub(super) fn by_kind(plan: &RunPlan, failed: &FailedRun) -> Vec<Vec<FaultId>> {
+    let mut kinds: BTreeMap<&str, Vec<FaultId>> = BTreeMap::new();
+    plan.faults.iter().for_each(|it| kinds.entry(it.name()).or_default().push(it.id));
+    let nearest = nearest_first(failed, plan.settings.nodes);
+    let mut kinds: Vec<_> = kinds.into_values().collect();
+    kinds.sort_by_cached_key(|ids| {
+        Reverse(nearest.iter().position(|it| ids.contains(it)).unwrap_or(usize::MAX))
+    });
+    kinds
+}
+
+fn hits_accused(fault: &FaultRecord, failed: &FailedRun, nodes: u16) -> bool {
+    let hit = fault.resolved.as_ref().map(|it| hit_nodes(it, nodes)).unwrap_or_default();
+    hit.iter().any(|node| failed.accused.contains(node))
 }
 
 fn distance(fault: &(Nanos, FaultRecord), moment: Nanos) -> Nanos {

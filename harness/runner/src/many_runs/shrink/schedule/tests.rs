@@ -188,7 +188,7 @@ fn six_runs_at_a_time_take_less_than_a_third_of_the_time() {
     let [alone, together] = [1, 6].map(|width| {
         let fake = Fake::new(1, width, |it, _| 100 * u64::from(has(it, 2) && has(it, 7)));
         let mut fake = Fake { budget: seconds(10_000), ..fake };
-        let Smallest { candidate, fresh, is_complete } = fake.shrink().unwrap();
+        let Smallest { candidate, fresh, is_complete, .. } = fake.shrink().unwrap();
         assert_eq!((ids(&candidate), fresh.failed, is_complete), (vec![2, 7], 10, true));
         fake.now
     });
@@ -267,8 +267,8 @@ fn a_certain_failure_keeps_only_what_it_needs() {
     let all = shrunk(100, |it, _| {
         100 * u64::from(has(it, 2) && has(it, 7) && it.settings.concurrency > 1)
     });
-    let Smallest { candidate, fresh, is_complete } = &all[0];
-    assert_eq!(ids(candidate), [2, 7]);
+    let Smallest { candidate, fresh, is_complete, needed } = &all[0];
+    assert_eq!((ids(candidate), &needed[..]), (vec![2, 7], &[FaultId(1), FaultId(2)][..]));
     let plan = &candidate.settings;
     assert!(candidate.faults.iter().all(|it| it.lasts <= Some(seconds(5))), "{candidate:?}");
     assert!(plan.time_limit <= seconds(15), "{plan:?}");
@@ -302,7 +302,7 @@ fn a_candidate_that_failed_by_luck_is_given_up() {
 
 #[test]
 fn a_short_budget_keeps_the_best_so_far_or_nothing() {
-    let Smallest { candidate, fresh, is_complete } = &shrunk(1, |_, _| 100)[0];
+    let Smallest { candidate, fresh, is_complete, .. } = &shrunk(1, |_, _| 100)[0];
     assert_eq!((ids(candidate), fresh.tried, *is_complete), (vec![7], 0, false));
     assert_eq!(candidate.faults[0].at, At::Time(seconds(2)));
     assert!(shrunk(10, |_, _| 0).is_empty());

@@ -5,10 +5,10 @@
 
 use std::collections::VecDeque;
 
-use tribunal_history::{RunPlan, Seed};
+use tribunal_history::{FaultId, RunPlan, Seed};
 
 use super::world_steps::{self, WorldStep, for_any_timing, with_seed};
-use crate::many_runs::shrink::numbering::renumbered;
+use crate::many_runs::shrink::numbering::{numbers_in, renumbered};
 use crate::many_runs::shrink::oracle::{Count, FailedRun, Oracle, Stopped};
 use crate::one_run::plan::fix_faults;
 
@@ -24,6 +24,8 @@ const TRIES: u64 = 4;
 const REMOVAL_TRIES: u64 = 12;
 const REMOVAL_TRIES_MAX: u64 = 48;
 const FEW: usize = 3;
+/// Tries in each round of a step that keeps few faults. They are short, and gain the most.
+const FEW_FAULTS_PACE: u64 = 3;
 /// Number of runs by which a plan is chosen for other timings.
 const CHOICE_RUNS: u64 = 8;
 /// Numbers of failures and of runs at which the measurement ends.
@@ -40,6 +42,8 @@ pub(in crate::many_runs::shrink) struct Smallest {
     pub around: Around,
     /// Runs of that plan with new seeds, after it was chosen.
     pub fresh: Count,
+    /// Faults without which the plan has passed several times.
+    pub needed: Vec<FaultId>,
     /// Whether every step was tried.
     pub is_complete: bool,
 }
@@ -76,11 +80,13 @@ pub(in crate::many_runs::shrink) fn shrink_in_worlds(
     let with_its_load = search.best.clone();
     is_complete &= search.take(world_steps::details, DETAILS_SHARE);
     is_complete &= search.take(world_steps::last_steps, STEPS_SHARE);
+    let numbered = search.best.0.clone();
     search.renumber();
+    let needed = numbers_in(&search.best.0, &numbered, |id| search.is_needed(id, &numbered));
     let around = search.most_failing([&with_its_load, &first]);
     let fresh = search.count(&around.plan, (MEASURED_FAILURES, MEASURED_MAX), 1.0);
     let candidate = Some(search.best.0).filter(|it| *it != first.0);
-    Smallest { candidate, around, fresh, is_complete }
+    Smallest { candidate, around, fresh, needed, is_complete }
 }
 
 struct WorldSearch<'a> {
@@ -116,7 +122,7 @@ impl WorldSearch<'_> {
         }
     }
 
-    /// Remaining tries with their numbers. Every step gets its first before any gets its second.
+    /// Remaining tries with their numbers, in rounds through all steps.
     fn open_tries(&self, steps: Vec<WorldStep>) -> Vec<(u64, WorldStep)> {
         let (plan, failed) = &self.best;
         let has_few = plan.faults.len() + plan.timing.holds.len() <= FEW;
@@ -125,6 +131,7 @@ impl WorldSearch<'_> {
             let most = match step.removes_one() {
                 true if has_few => REMOVAL_TRIES,
                 true => REMOVAL_TRIES_MAX,
+                false if matches!(step, WorldStep::Only(_)) => REMOVAL_TRIES,
                 false => TRIES,
             };
             if !seen.contains(&step) && step.of(plan, failed) != *plan {
@@ -133,8 +140,19 @@ impl WorldSearch<'_> {
                 seen.push(step);
             }
         }
-        tries.sort_by_key(|(number, _)| *number);
+        tries.sort_by_key(|(number, step)| match step {
+            WorldStep::Only(_) => number / FEW_FAULTS_PACE,
+            _ => *number,
+        });
         tries
+    }
+
+    fn is_needed(&self, id: FaultId, plan: &RunPlan) -> bool {
+        let removes_it = |step: &&WorldStep| match step {
+            WorldStep::Schedule(step) => step.removes_only(id, plan),
+            _ => false,
+        };
+        self.passed.iter().filter(removes_it).count() as u64 >= TRIES
     }
 
     fn renumber(&mut self) {

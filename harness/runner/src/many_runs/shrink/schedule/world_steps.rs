@@ -3,13 +3,15 @@
 use tribunal_history::{FaultId, FaultSpec, Hold, Nanos, RunPlan, Seed};
 
 use super::edits::{self, rounded_up};
-use super::first_candidates;
 use super::steps::{self, ScheduleStep};
+use super::{first_candidates, suspects};
 use crate::many_runs::shrink::oracle::FailedRun;
 use crate::one_run::plan::fix_faults;
 
 /// Number of first candidates that keep only few faults.
 const GUESSES: usize = 3;
+/// Numbers of the faults nearest to the violation that are tried alone.
+const NEAREST: [usize; 3] = [2, 3, 6];
 /// Load that a tight end leaves after the failure.
 const TAIL: Nanos = Nanos::from_millis(100);
 /// Rate from which higher ones are lowered, because few systems reach them.
@@ -25,6 +27,8 @@ pub(super) enum WorldStep {
     TightEnd,
     /// Take the first candidate with this number.
     Guess(usize),
+    /// Keep only these faults, without the idle time before and between them.
+    Only(Vec<FaultId>),
     Schedule(ScheduleStep),
     WithoutHolds(Vec<Hold>),
     HalvedHold(Hold),
@@ -34,18 +38,26 @@ pub(super) enum WorldStep {
     LowerRate(u64),
 }
 
-/// Steps that remove faults, holds and idle time. Those at the end come first, because they leave
-/// the run before them as it was.
+/// Steps that remove faults, holds and idle time, the largest first.
 pub(super) fn removals(plan: &RunPlan, failed: &FailedRun) -> Vec<WorldStep> {
     let mut all = vec![WorldStep::Cut];
     let ids: Vec<FaultId> = failed.faults.iter().map(|(_, it)| it.planned.id).collect();
-    for kept in [ids.len() / 2, ids.len().saturating_sub(1)] {
-        all.push(WorldStep::Schedule(steps::without(ids[kept..].iter().copied())));
-    }
+    let without = |ids: &[FaultId]| WorldStep::Schedule(steps::without(ids.iter().copied()));
+    let (nearest, end) =
+        (suspects::nearest_first(failed, plan.settings.nodes), &ids[ids.len() / 2..]);
+    let mut few = vec![suspects::on_accused_nodes(failed, plan.settings.nodes), end.to_vec()];
+    few.extend(NEAREST.iter().filter_map(|count| nearest.get(..*count).map(<[_]>::to_vec)));
+    few.retain(|kept| (1..plan.faults.len()).contains(&kept.len()));
+    few.iter_mut().for_each(|kept| kept.sort_unstable());
+    all.extend(few.into_iter().map(WorldStep::Only));
+    all.extend(suspects::by_kind(plan, failed).iter().map(|ids| without(ids)));
+    // These leave the run before them as it was.
+    all.extend([without(end), without(&ids[ids.len().saturating_sub(1)..])]);
     all.extend(parts(&plan.timing.holds).map(WorldStep::WithoutHolds));
     all.extend((0..GUESSES).map(WorldStep::Guess));
-    let shared = steps::by_gain(plan, failed).into_iter();
-    let shared = shared.filter(|it| it.is_removal() || it.removes_idle_time());
+    let shared = steps::by_gain(plan, failed).into_iter().filter(|it| {
+        it.is_removal() || it.removes_idle_time() || *it == ScheduleStep::UsualCrashModel
+    });
     all.into_iter().chain(shared.map(WorldStep::Schedule)).collect()
 }
 
@@ -104,6 +116,10 @@ impl WorldStep {
             WorldStep::Guess(number) => {
                 let guess = first_candidates::of_round(before, failed, 0).into_iter().nth(*number);
                 next = guess.filter(|it| it.faults.len() < before.faults.len()).unwrap_or(next);
+            }
+            WorldStep::Only(kept) => {
+                edits::keep_faults(&mut next, &|id| kept.contains(&id), failed);
+                next = ScheduleStep::ClosedGaps.of(&next, failed);
             }
             WorldStep::Schedule(step) => next = step.of(before, failed),
             WorldStep::WithoutHolds(gone) => next.timing.holds.retain(|it| !gone.contains(it)),

@@ -1,22 +1,28 @@
 //! Schedule of a live run: short sequences of faults, each of which begins when the system serves.
 
+use tribunal_history::Direction::{Inbound, Outbound};
 use tribunal_history::FaultFamily::{self, Client, Clock, Kill, Packet, Partition, Pause, Power};
 use tribunal_history::{
     Action, ClockKind, Effect, FaultId, FaultSpec, LinkHeal, Nanos, PacketFault, PartitionShape,
     Place, PlannedKind, Targets, Trigger,
 };
 use tribunal_nemesis::STEPS_MAX;
+use tribunal_systems::Failover;
 
 use super::fault_pool::FaultPool;
 use super::styles::{Faults, Style};
 use super::times::Times;
-use crate::many_runs::hunt::search::Candidate;
 use crate::many_runs::hunt::search::sequences::Sequences;
+use crate::many_runs::hunt::search::{Candidate, one_of};
 
 /// Number of sequences that wait for each other. If one is skipped, so are those that wait for it.
 const CHAINED: usize = 4;
 /// Shortest time between two sequences.
 const REST: Nanos = Nanos::from_millis(700);
+
+/// Range of the delays of a lag.
+const LAG_MIN: Nanos = Nanos::from_millis(100);
+const LAG_MAX: Nanos = Nanos::from_secs(5);
 
 const ANY: &[FaultFamily] = FaultFamily::ALL;
 /// Families that take a node away.
@@ -42,6 +48,10 @@ pub(super) enum Shape {
     Stall,
     /// A fault at an event that another may provoke.
     AtEvent,
+    /// An own fault, and another fault during it.
+    Operator,
+    /// The messages to the leader get later and later, and it stalls while they are on their way.
+    Lag,
 }
 
 /// Gives a run the sequences of its style, from a pool that is not empty.
@@ -90,6 +100,12 @@ impl Writer<'_, '_> {
             Shape::Crash => self.crash(),
             Shape::Stall => self.stall(),
             Shape::Unseen => return self.unseen(),
+            Shape::Lag if self.may_lag() => return self.lag(),
+            Shape::Lag => self.failover(),
+            Shape::Operator => match self.source.fault_among(&|it| it.is_own) {
+                Some(own) => (own, self.tenths(3, 15)),
+                None => self.any(ANY),
+            },
             Shape::Single | Shape::AtEvent => self.any(ANY),
             Shape::Nested | Shape::Relay => (self.any(OUTAGES).0, self.tenths(12, 25)),
         };
@@ -101,7 +117,7 @@ impl Writer<'_, '_> {
                 next.on = Some(self.source.soonest(Trigger::new(Action::Becomes, "leader")));
                 self.follow(next, Nanos::ZERO, lasts);
             }
-            Shape::Nested => {
+            Shape::Nested | Shape::Operator => {
                 for _ in 0..self.source.random.between(1, 2) {
                     let delay =
                         Nanos::from_millis(self.source.random.between(0, lasts.as_millis()));
@@ -137,6 +153,30 @@ impl Writer<'_, '_> {
         let delay = self.tenths(0, 5);
         self.open(cut, delay + lasts + REST);
         self.follow(inner, delay, lasts);
+    }
+
+    fn may_lag(&self) -> bool {
+        // A stated failover is a promise to serve under any fault that leaves a majority.
+        let must_serve = matches!(self.source.test.fitting.times.failover, Failover::After(_));
+        self.pool.has(Packet) && !self.pool.is_given && self.source.may_lag() && !must_serve
+    }
+
+    /// A cut delivers its messages in one burst, whereas a delay keeps their distances.
+    fn lag(&mut self) {
+        let direction = one_of(self.source.random, &[Inbound, Inbound, Inbound, Outbound]);
+        let slow = |delay: Nanos| {
+            let fault = PacketFault { delay: delay.clamp(LAG_MIN, LAG_MAX), ..Default::default() };
+            let kind = PlannedKind::Packet { direction: Some(direction), fault };
+            FaultSpec::new(kind, Targets::Leader)
+        };
+        let (delay, slower_at) = (self.source.time(-3, 0), self.tenths(10, 25));
+        let Some(first) = self.open(slow(delay), slower_at) else { return };
+        let (place, stall) = (Some(Place::SameAs(first)), self.tenths(12, 25));
+        let stall_at = slower_at + self.source.around(delay);
+        let longer = stall + self.source.around(delay.times(2));
+        self.follow(FaultSpec { place, ..slow(longer) }, slower_at, longer + self.times.failover);
+        let outage = self.pool.pick(&[Pause, Pause, Partition], self.source.random);
+        self.follow(FaultSpec { place, ..outage }, stall_at, stall);
     }
 
     fn slow_network(&mut self, load: Nanos) {
@@ -265,7 +305,9 @@ impl Writer<'_, '_> {
 
     /// Plans a fault after the first of the latest sequence. Returns `None` if the run is full.
     fn push(&mut self, sample: FaultSpec, delay: Nanos, lasts: Nanos) -> Option<FaultId> {
-        let fault = FaultSpec { lasts: Some(lasts), overlaps: true, ..sample };
+        // An own fault that takes a node out must leave a majority.
+        let overlaps = sample.overlaps || sample.own_name().is_none();
+        let fault = FaultSpec { lasts: Some(lasts), overlaps, ..sample };
         self.candidate.steps.follow(self.first, delay, fault)
     }
 }

@@ -129,7 +129,7 @@ pub(in crate::many_runs::hunt::search) fn draw_storage(
         // The loss of an unacknowledged write shows only if a client has read its key.
         candidate.set_option("keys", &2);
     }
-    draw_options(search, &mut candidate, random);
+    draw_options(search, &mut candidate, is_small && round > 0, random);
     let test = choose_workload(search, &mut candidate, round)?;
     let (levels, drawn) = (levels(search, &test, family), menu::level(&test, random));
     let is_drawn = round > 0 && levels.contains(&drawn);

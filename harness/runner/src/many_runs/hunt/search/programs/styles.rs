@@ -3,7 +3,7 @@
 use tribunal_history::{Nanos, Random};
 
 use super::shapes::Shape::{
-    self, AtEvent, Crash, Failover, Nested, Relay, Single, Stall, Successor, Unseen,
+    self, AtEvent, Crash, Failover, Lag, Nested, Operator, Relay, Single, Stall, Successor, Unseen,
 };
 use super::times::Times;
 use crate::many_runs::hunt::search::{Candidate, one_of};
@@ -24,6 +24,9 @@ pub(super) enum Faults {
     Fitted,
     Sequences(&'static [Shape]),
     Storms,
+    /// Commands of the operator, most of them with a crash.
+    Maintenance,
+    Absence,
 }
 
 /// Values from which a load is drawn.
@@ -49,7 +52,7 @@ pub(super) const STORAGE: Clients = Clients { rate: "200", keys: &[16, 32], ..US
 
 pub(super) const MIXED: Style = Style {
     clients: USUAL,
-    faults: Faults::Sequences(&[Single, Nested, Relay, Successor, AtEvent, AtEvent]),
+    faults: Faults::Sequences(&[Single, Nested, Relay, Successor, AtEvent, AtEvent, Operator]),
     slow_of_four: 1,
     suits_fewest_nodes: false,
 };
@@ -118,6 +121,25 @@ pub(super) const STORM: Style = Style {
     faults: Faults::Storms,
     ..MIXED
 };
+
+/// Only for worlds, as are the next two. No copy hides what a single node has lost.
+pub(super) const MAINTENANCE: Style = Style {
+    clients: Clients { counts: &[3, 5], ..USUAL },
+    faults: Faults::Maintenance,
+    suits_fewest_nodes: true,
+    ..MIXED
+};
+
+/// Keys soon rest, so that a copy which has missed a write stays wrong.
+pub(super) const ABSENCES: Style = Style {
+    clients: Clients { counts: &[5, 6], writes_per_key: &[4, 8, 32], ..USUAL },
+    faults: Faults::Absence,
+    ..MIXED
+};
+
+/// Answers that rest on old messages.
+pub(super) const LAGS: Style =
+    Style { faults: Faults::Sequences(&[Lag]), slow_of_four: 0, ..FAILOVERS };
 
 impl Clients {
     /// Lowers their number, because a world pays for the start of each. Patient clients must be

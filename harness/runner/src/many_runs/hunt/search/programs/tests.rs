@@ -34,7 +34,7 @@ fn faults(runs: &[PreparedTest]) -> impl Iterator<Item = &PlannedFault> {
 #[test]
 fn runs_have_every_workload_and_exactly_the_claimed_families() {
     for (name, workloads) in [("etcd", 7), ("mongodb-sharded", 3), ("redis-single", 4)] {
-        let runs = runs(&search(&folder(name)), 24);
+        let runs = runs(&search(&folder(name)), 80);
         let mut calm = runs.iter().filter(|run| run.plan.schedule.faults.is_empty());
         assert_ne!(calm.next().unwrap().plan.workload, calm.next().unwrap().plan.workload);
         let names: std::collections::BTreeSet<_> =
@@ -42,7 +42,9 @@ fn runs_have_every_workload_and_exactly_the_claimed_families() {
         assert_eq!(names.len(), workloads, "{name}");
         for family in FaultFamily::ALL {
             let is_claimed = runs[0].claim().rungs[0].faults.contains(family);
-            assert_eq!(faults(&runs).any(|it| it.family == *family), is_claimed, "{name} {family}");
+            let mut specs = runs.iter().flat_map(PreparedTest::faults);
+            let is_drawn = specs.any(|it| it.family() == *family && it.own_name().is_none());
+            assert_eq!(is_drawn, is_claimed, "{name} {family}");
         }
     }
 }
@@ -97,11 +99,12 @@ fn the_first_targeted_runs_cover_the_claim() {
         let (mut scope, nothing) = (Scope::of(&search), Evidence::default());
         let next = || scope.next_targets(&nothing, &[].into(), &[], 1).pop();
         let targets: Vec<Target> = std::iter::from_fn(next).take(100).collect();
-        assert!(targets.len() <= 3 * (8 + workloads), "attempts without evidence end");
+        assert!(targets.len() <= 3 * (10 + workloads), "attempts without evidence end");
         let runs: Vec<_> =
             targets.iter().map(|it| search.propose_targeted(0, it).unwrap().1).collect();
         for family in &runs[0].claim().rungs[0].faults {
-            assert!(faults(&runs[..3]).any(|it| it.family == *family), "{name} {family}");
+            // Eight families and two own faults, three in each run.
+            assert!(faults(&runs[..4]).any(|it| it.family == *family), "{name} {family}");
         }
         let names: std::collections::BTreeSet<_> =
             runs[..workloads].iter().map(|it| &it.plan.workload).collect();
@@ -122,7 +125,13 @@ fn the_clients_of_a_stall_wait_until_it_ends() {
 
 #[test]
 fn stalls_move_clocks_past_a_lease_and_hold_most_clients() {
-    let search = search(&folder("etcd-lock"));
+    // A crash in a command would cut off all clients.
+    let plain = tempfile::tempdir().unwrap();
+    let text = include_str!("../../../../../../../systems/etcd-lock/system.toml");
+    let text = text.replace(r#", "compact", "move-leader""#, "");
+    std::fs::write(plain.path().join("system.toml"), text).unwrap();
+    let system = Some(plain.path().display().to_string());
+    let search = search(&Settings { system, ..folder("etcd-lock") });
     let runs = [5, 13, 21].map(|number| search.propose(number).unwrap().1);
     let of = |family| faults(&runs).filter(|it| it.family == family).collect::<Vec<_>>();
     let (clocks, cuts) = (of(FaultFamily::Clock), of(FaultFamily::Client));
@@ -189,7 +198,9 @@ fn faults_follow_the_measured_failover_and_the_seen_events() {
     let first = faults(&runs[2..3]).find(|it| it.targets == Targets::Leader).unwrap();
     assert!(first.lasts > Some(secs(20)), "{first:?}");
     let triggers = runs.iter().flat_map(|run| run.test().faults.values()).flat_map(|it| &it.on);
-    let lines: Vec<_> = triggers.filter(|it| it.event == prints).map(|it| &it.what).collect();
+    // A crash in a command waits for any line.
+    let named = triggers.filter(|it| it.event == prints && !it.what.is_empty());
+    let lines: Vec<_> = named.map(|it| &it.what).collect();
     assert!(!lines.is_empty() && lines.iter().all(|it| *it == "saved"), "{lines:?}");
 }
 

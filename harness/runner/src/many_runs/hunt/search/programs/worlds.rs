@@ -3,14 +3,17 @@
 //! A world pays for each operation and each start of a program, but little for time. So its runs
 //! have the styles of live runs with far fewer operations, and the simulator's storms.
 
-use tribunal_history::{Nanos, Random};
+use tribunal_history::{MachinePart, Nanos, Random};
 
 use super::fault_pool::FaultPool;
 use super::styles::{
-    CRASHES, FAILOVERS, FITTED, Faults, MIXED, RACES, STALLS, STORM, Style, UNSEEN,
+    ABSENCES, CRASHES, FAILOVERS, FITTED, Faults, LAGS, MAINTENANCE, MIXED, RACES, STALLS, STORM,
+    Style, UNSEEN,
 };
 use super::times::Times;
-use super::{choose_workload, draw_options, level, nemeses_in_turn, nodes, shapes};
+use super::{
+    absences, choose_workload, draw_options, level, maintenance, nemeses_in_turn, nodes, shapes,
+};
 use crate::failure::Failure;
 use crate::many_runs::hunt::search::candidate::{LOAD, STORM_LOAD};
 use crate::many_runs::hunt::search::menu::weighted;
@@ -34,15 +37,18 @@ const fn load(name: &'static str, style: Style, operations: u64, paces: u64, sha
 }
 
 /// The first runs have these loads in turn. Those that need known events come last.
-const LOADS: [Load; 8] = [
+const LOADS: [Load; 11] = [
     load("failovers", FAILOVERS, 400, 10, 2),
     load("stalls", STALLS, 400, 15, 2),
     load("races", RACES, 1_500, 0, 2),
     load("unseen", UNSEEN, 600, 10, 2),
     load("crashes", CRASHES, 400, 8, 2),
     load("fitted", FITTED, 300, 0, 1),
-    load(STORM_LOAD, STORM, 250, 60, 12),
+    load("maintenance", MAINTENANCE, 250, 8, 10),
+    load("absence", ABSENCES, 200, 10, 8),
+    load(STORM_LOAD, STORM, 250, 60, 8),
     load("mixed", MIXED, 400, 15, 2),
+    load("lags", LAGS, 600, 15, 5),
 ];
 /// Number of first runs with the usual workload.
 const USUAL_RUNS: u64 = 3;
@@ -69,7 +75,7 @@ pub(super) fn draw(
 ) -> Result<Candidate, Failure> {
     let (round, yields) = (number as usize / LOADS.len(), &search.memory.yields);
     if round > 0
-        && random.chance(1, 4)
+        && random.chance(1, 8)
         && let Some(varied) = search.vary(0, random)?
     {
         return Ok(varied);
@@ -86,7 +92,10 @@ pub(super) fn draw(
     let test =
         choose_workload(search, &mut candidate, number.saturating_sub(USUAL_RUNS - 1) as usize)?;
     (candidate.pace, candidate.level) = (times.failover, level(search, &test, random));
-    let operations = load.operations * if round > 0 { one_of(random, &SIZES) } else { 1 };
+    let operations = match candidate.flags.get(absences::OPERATIONS).map(|it| it.parse()) {
+        Some(Ok(operations)) => operations,
+        _ => load.operations * if round > 0 { one_of(random, &SIZES) } else { 1 },
+    };
     let mut source = Sequences::new(search, &test, &candidate, random);
     add_faults(search, &mut candidate, load, round, &mut source);
     let length = if candidate.load > Nanos::ZERO { candidate.load } else { test.plan.time_limit };
@@ -103,14 +112,22 @@ fn settings(
     random: &mut Random,
 ) -> Candidate {
     let mut candidate = Candidate::new(random);
-    if let Some(nodes) = nodes(search, style, round, random) {
+    // Even rounds have the fewest nodes, if they suit the style.
+    let is_maintenance = matches!(style.faults, Faults::Maintenance);
+    let parity = if is_maintenance { 2 * round + usize::from(random.chance(1, 8)) } else { round };
+    if let Some(nodes) = nodes(search, style, parity, random) {
         candidate.set("nodes", &nodes);
+    }
+    let is_absence = matches!(style.faults, Faults::Absence);
+    if is_absence && round > 0 {
+        let drawn = weighted(random, &absences::SIZES.map(|(_, weight)| weight));
+        candidate.set(absences::OPERATIONS, &absences::SIZES[drawn.unwrap_or(0)].0);
     }
     style.clients.draw(&mut candidate, times, random);
     if round == 0 || random.chance(2, 3) {
         style.clients.make_few(&mut candidate, random);
     }
-    draw_options(search, &mut candidate, random);
+    draw_options(search, &mut candidate, is_maintenance || is_absence, random);
     candidate
 }
 
@@ -130,14 +147,31 @@ fn add_faults(
     let pool = FaultPool::new(source, given.nemesis.as_ref().is_some_and(|it| it != "all"));
     let names = nemeses_in_turn(source, pool.is_given, round);
     candidate.load = fixed.unwrap_or(length);
+    if matches!(load.style.faults, Faults::None) && given.nemesis.is_none() {
+        candidate.load = fixed.unwrap_or(BURST);
+        return;
+    }
+    // Only a disk shows the sites among syncs and renames.
+    let seeks_sites = matches!(load.style.faults, Faults::Maintenance | Faults::Absence);
+    if seeks_sites && source.test.can_watch_files() {
+        candidate.timing.equipment.insert(MachinePart::Disk);
+    }
+    let whole = Nanos::ZERO..candidate.load;
     match load.style.faults {
-        Faults::None if given.nemesis.is_none() => {
-            candidate.load = fixed.unwrap_or(BURST);
-            return;
+        Faults::Maintenance => maintenance::add(candidate, whole, (2, times), source),
+        Faults::Sequences(_) | Faults::Storms | Faults::Absence if source.random.chance(1, 2) => {
+            maintenance::add(candidate, whole, (0, times), source);
         }
+        _ => {}
+    }
+    let commands = candidate.steps.len();
+    match load.style.faults {
         _ if pool.is_empty() => {}
-        // Storms choose targets, but named nemeses keep theirs.
-        Faults::Storms if source.has_given_aims => {
+        Faults::Maintenance if commands == 0 => {
+            shapes::fill(candidate, &CRASHES, &pool, times, source);
+        }
+        // These choose targets, but named nemeses keep theirs.
+        Faults::Storms | Faults::Absence if source.has_given_aims => {
             shapes::fill(candidate, &MIXED, &pool, times, source);
         }
         Faults::Storms => {
@@ -146,6 +180,12 @@ fn add_faults(
                 source.add_slow_network(candidate);
             }
             storms::fill(candidate, Nanos::ZERO, source);
+        }
+        Faults::Absence => {
+            absences::fill(candidate, times, source);
+            if candidate.steps.len() == commands {
+                shapes::fill(candidate, &MIXED, &pool, times, source);
+            }
         }
         _ => shapes::fill(candidate, &load.style, &pool, times, source),
     }

@@ -5,6 +5,7 @@ use tribunal_history::{HeldCall, Hold, HoldSide};
 use super::super::world_search::Smallest;
 use super::super::world_steps::WorldStep;
 use super::*;
+use crate::one_run::plan::CRASH_MODEL;
 use crate::one_run::plan::regression_file::digest_of;
 
 /// The pauses, with a branch before fault 2 and a hold 1 s into each of the faults 3, 7 and 9.
@@ -89,4 +90,26 @@ fn a_search_without_failures_ends_with_its_time() {
     let smallest = shrink_in_worlds(&mut oracle, &timed(1), &run_of(&timed(1)));
     assert!(smallest.candidate.is_none() && !smallest.is_complete);
     assert_eq!(smallest.around.plan.faults.len(), 10);
+}
+
+#[test]
+fn only_a_fault_whose_removal_passed_counts_as_needed() {
+    let percent: Percent = |plan, _| 100 * u64::from(has_held_fault(plan));
+    assert_eq!(shrink(1, 2, percent).needed, [FaultId(1)]);
+    let mut oracle = Fake { budget: seconds(200), ..Fake::new(0, 1, percent) };
+    let hurried = shrink_in_worlds(&mut oracle, &timed(1), &run_of(&timed(1)));
+    assert!(!hurried.is_complete && hurried.needed.is_empty());
+}
+
+#[test]
+fn the_crash_model_stays_only_if_the_failure_needs_it() {
+    let [always, with_model]: [Percent; 2] =
+        [|_, _| 100, |plan, _| 100 * u64::from(plan.settings.options.contains_key(CRASH_MODEL))];
+    let mut plan = timed(1);
+    plan.settings.options.insert(CRASH_MODEL.into(), "names".into());
+    for (percent, stays) in [(always, false), (with_model, true)] {
+        let mut oracle = Fake { budget: seconds(100_000), ..Fake::new(0, 1, percent) };
+        let smallest = shrink_in_worlds(&mut oracle, &plan, &run_of(&plan)).candidate.unwrap();
+        assert_eq!(smallest.settings.options.contains_key(CRASH_MODEL), stays);
+    }
 }

@@ -1,8 +1,14 @@
-use tribunal_history::{At, FaultFamily, Hold, Nanos, NodeId, Seed, Targets};
+use tribunal_engine::Timeline;
+use tribunal_history::{
+    Action, At, FaultFamily, FaultSpec, Hold, Nanos, NodeId, Observation, Seed, Targets,
+};
 
+use super::super::workload_in_turn;
 use super::{faults, folder, runs, search};
 use crate::many_runs::hunt::search::Reach;
 use crate::many_runs::hunt::search::reach::{Point, WorldReach};
+use crate::many_runs::hunt::search::sites::SeenSites;
+use crate::one_run::plan::{CRASH_MODEL, PreparedTest};
 use crate::one_run::settings::Settings;
 
 fn in_world(name: &str) -> Settings {
@@ -53,4 +59,89 @@ fn a_branch_keeps_all_that_decides_the_run_before_it() {
         changed += u32::from(child.plan.schedule != parent.plan.schedule);
     }
     assert!(changed >= 4, "{changed}");
+}
+
+#[test]
+fn about_half_of_the_runs_repeat_commands_beside_other_faults() {
+    let runs = runs(&search(&in_world("etcd")), 100);
+    let has_both = |run: &&PreparedTest| {
+        let commands = run.faults().filter(|it| it.own_name().is_some()).count();
+        commands >= 3 && commands < run.faults().count()
+    };
+    let count = runs.iter().filter(has_both).count();
+    assert!((35..=75).contains(&count), "{count}");
+}
+
+#[test]
+fn some_runs_with_small_thresholds_keep_a_node_away_for_long() {
+    let runs = runs(&search(&in_world("etcd")), 100);
+    let has_absence = |run: &&PreparedTest| {
+        let is_long = |it: &FaultSpec| it.lasts >= Some(Nanos(run.plan.time_limit.0 / 3));
+        let is_away = |it: &FaultSpec| ["partition", "kill"].contains(&it.name());
+        let catch_up: u64 = run.plan.options["catch-up"].parse().unwrap();
+        catch_up < 100 && run.faults().any(|it| is_away(&it) && is_long(&it))
+    };
+    assert!(runs.iter().filter(has_absence).count() >= 8);
+    let sizes: std::collections::BTreeSet<_> = runs.iter().map(|it| it.plan.nodes).collect();
+    assert_eq!(sizes, [1, 3, 5].into());
+}
+
+#[test]
+fn the_crash_model_varies_unless_the_user_gave_one() {
+    let count = |given: &Settings| {
+        let runs = runs(&search(given), 40);
+        let models = runs.iter().filter_map(|it| it.plan.options.get(CRASH_MODEL));
+        models.filter(|it| *it == "names").count()
+    };
+    assert!((3..=20).contains(&count(&in_world("etcd"))));
+    let options = vec!["crash-model=ext4".into()];
+    assert_eq!(count(&Settings { options, ..in_world("etcd") }), 0);
+}
+
+#[test]
+fn workloads_with_the_same_functions_share_their_turns() {
+    let workloads = search(&in_world("etcd")).workloads;
+    let turns: Vec<_> = (0..15).map(|it| workload_in_turn(&workloads, "register", it)).collect();
+    let count = |name| turns.iter().filter(|it| **it == name).count();
+    assert_eq!(turns[0], "register");
+    assert_eq!(["register", "watch", "list-append", "monotonic"].map(count), [5, 5, 1, 1]);
+}
+
+#[test]
+fn a_site_run_repeats_its_run_and_crashes_the_node_at_the_site() {
+    let mut search = search(&in_world("etcd"));
+    let (kept, parent) = search.propose(0).unwrap();
+    let (mut timeline, node, time) = (Timeline::default(), NodeId(2), Nanos::from_secs(3));
+    timeline.add(time, &Observation::new(node, Action::Prints, "saving"), "saving");
+    let sites = SeenSites::of(&timeline, &[], &[node], (Nanos::ZERO, Nanos::MAX));
+    let equipment = parent.test().timing.equipment.clone();
+    let world = Some(WorldReach { sites, equipment, ..WorldReach::default() });
+    search.learn(kept, Reach { world, ..Reach::default() });
+    assert!(search.site_turn(9).is_none());
+    let turn = search.site_turn(10).unwrap();
+    for number in 0..8 {
+        let child = search.propose_at_site(number, &turn).unwrap().1;
+        assert_eq!(
+            (child.plan.seed, &child.plan.options),
+            (parent.plan.seed, &parent.plan.options)
+        );
+        let crash = child.faults().find(|it| it.on.as_ref().is_some_and(|on| on.what == "saving"));
+        assert!(crash.is_some_and(|it| ["kill", "power"].contains(&it.name())));
+        assert!(child.plan.time_limit > time && child.test().timing.branches.is_empty());
+    }
+    assert!(search.site_turn(12).is_none());
+    assert_eq!(
+        search.advice(),
+        ["0 of 1 sites (syncs, renames, sends and log lines) have had a crash"]
+    );
+}
+
+#[test]
+fn the_advice_names_what_a_folder_lacks() {
+    let advice = search(&in_world("seats")).advice();
+    assert!(advice[0].starts_with("no maintenance") && advice[1].starts_with("no threshold"));
+    let mut search = search(&in_world("etcd"));
+    assert!(search.advice().is_empty());
+    search.memory.runs_with_disks = 10;
+    assert!(search.advice()[0].contains("none took a snapshot"));
 }

@@ -1,0 +1,38 @@
+//! Advice on what a folder lacks. Its commands and thresholds decide what a hunt can find.
+
+use tribunal_history::Seed;
+
+use super::Search;
+
+/// Number of runs with a disk after which it is worth saying that no node has changed its files.
+const RUNS_MIN: u32 = 10;
+
+impl Search {
+    /// Notes on the reach of the runs so far.
+    pub(crate) fn advice(&self) -> Vec<String> {
+        let Some(folder) = self.usual.system.folder() else { return Vec::new() };
+        let (sites, mut notes) = (&self.memory.sites, Vec::new());
+        let (crashed, all) = sites.crashed();
+        if all > 0 {
+            notes.push(format!(
+                "{crashed} of {all} sites (syncs, renames, sends and log lines) have had a crash"
+            ));
+        }
+        let declared = self.usual.system.fault_names(&self.usual.plan).own;
+        if !declared.iter().any(super::menu::is_command) {
+            notes.push(
+                "no maintenance is declared; add commands such as a compaction as [[fault]]".into(),
+            );
+        }
+        if folder.draw_options(Seed(0)).is_empty() {
+            notes.push("no threshold varies; give small values under [ranges]".into());
+        } else if self.memory.runs_with_disks >= RUNS_MIN && !sites.has_changed_files() {
+            notes.push(
+                "no node ever replaced a file, so probably none took a snapshot; \
+                 give smaller thresholds under [ranges]"
+                    .into(),
+            );
+        }
+        notes
+    }
+}
