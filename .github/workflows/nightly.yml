@@ -175,6 +175,11 @@ jobs:
           - mongodb-rollback
           - redis-failover
           - nats-power
+        cluster: [namespace]
+        # The other rows need Debian's suites.
+        include:
+          - { row: etcd-10219, cluster: virtual }
+          - { row: redis-10737, cluster: virtual }
     steps:
       - uses: actions/checkout@v7
         with:
@@ -184,7 +189,10 @@ jobs:
         timeout-minutes: 60
         env:
           ROW: ${{ matrix.row }}
-        run: exec scripts/nightly/findings --seed "$NIGHT" "$ROW"
+          CLUSTER: ${{ matrix.cluster }}
+        run: >-
+          exec scripts/measure/published_bugs.py "$ROW" --cluster "$CLUSTER" --seeds "$NIGHT" --store store/findings
+          --known-findings scripts/nightly/known-findings.toml
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
