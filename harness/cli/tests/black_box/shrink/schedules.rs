@@ -138,7 +138,9 @@ fn long_test_an_interrupted_live_shrink_keeps_only_its_best_run() {
     let printed = interrupt_at(&tribunal, "   fails\n");
     assert!(printed.contains("faults 2 → 1"), "{printed}");
     let small = json(&tribunal.store().join("latest/run.json"));
-    assert_eq!(setting(&small, "needs").unwrap(), "lost replies of all nodes for 1 s");
+    // No run has passed without that fault yet.
+    assert!(printed.contains("lost replies of all nodes for 1 s"), "{printed}");
+    assert_eq!(setting(&small, "needs").unwrap(), "perhaps its one fault");
     assert_eq!(std::fs::read_dir(tribunal.store().join("runs")).unwrap().count(), 2);
     let file = tribunal.file("bug.json", &regression_text(&tribunal));
     call(&tribunal, &format!("run --plan {}", file.display())).exits(1).prints("test failed");
