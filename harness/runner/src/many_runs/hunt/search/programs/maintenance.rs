@@ -15,7 +15,7 @@ use crate::many_runs::hunt::search::menu::Item;
 use crate::many_runs::hunt::search::sequences::Sequences;
 use crate::many_runs::hunt::search::{Candidate, one_of};
 
-/// Largest number of commands in a run. Each costs the start of a program.
+/// Largest mean number of commands in a run. Each costs the start of a program.
 const COMMANDS_MAX: u64 = 24;
 /// Usual times between two commands.
 const INTERVALS: [Nanos; 3] = [Nanos::from_millis(500), Nanos::from_secs(1), Nanos::from_secs(2)];

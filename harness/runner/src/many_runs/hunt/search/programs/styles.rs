@@ -24,7 +24,7 @@ pub(super) enum Faults {
     Fitted,
     Sequences(&'static [Shape]),
     Storms,
-    /// Commands of the operator, most of them with a crash.
+    /// Commands of the operator, half of them with a crash.
     Maintenance,
     Absence,
 }
