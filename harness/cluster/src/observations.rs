@@ -49,8 +49,8 @@ pub struct Observations {
 impl Observations {
     /// Creates a queue for the actions that `wants` accepts.
     pub fn queue(wants: &dyn Fn(Action) -> bool) -> (Observations, mpsc::Receiver<Seen>) {
-        let mut wanted =
-            vec![Action::Sends, Action::Syncs, Action::Renames, Action::Prints, Action::Reaches];
+        use Action::{BeforeSync, Prints, Reaches, Renames, Sends, Syncs};
+        let mut wanted = vec![Sends, BeforeSync, Syncs, Renames, Prints, Reaches];
         wanted.retain(|action| wants(*action));
         let (queue, receiver) = mpsc::channel(WAITING_MAX);
         (Observations { wanted, queue, dropped: Arc::default() }, receiver)
@@ -69,6 +69,11 @@ impl Observations {
     /// Whether the queue takes this action.
     pub fn wants(&self, action: Action) -> bool {
         self.wanted.contains(&action)
+    }
+
+    /// Whether the queue takes an action that only a disk shows.
+    pub(crate) fn wants_files(&self) -> bool {
+        self.wanted.iter().any(|it| it.is_of_files())
     }
 
     /// Queues an observation, if its action is wanted.

@@ -46,7 +46,8 @@ impl Disk {
         lock(&self.server.control)
     }
 
-    /// Tells `listener` each sync and rename that succeeds, with its path. It must not block.
+    /// Tells `listener` each sync that begins, and each sync and rename that succeeds, with its
+    /// path. It must not block.
     pub fn listen(&self, listener: impl Fn(Action, &str) + Send + 'static) {
         self.control().listener = Some(Box::new(listener));
     }

@@ -24,13 +24,22 @@ fn fault(family: &str, kind: impl Into<Value>) -> Value {
 
 /// Runs `system` twice under faults that follow each other, and compares all calls.
 fn run(tribunal: &Tribunal, system: &str, faults: &[Value], flags: &str) -> Ended {
+    run_with_seed(tribunal, system, faults, (1, flags))
+}
+
+fn run_with_seed(
+    tribunal: &Tribunal,
+    system: &str,
+    faults: &[Value],
+    (seed, flags): (u32, &str),
+) -> Ended {
     let mut faults = faults.to_vec();
     for (fault, id) in faults.iter_mut().zip(1..) {
         (fault["id"], fault["at"]) = (json!(id), json!(format!("{}s", 3 * id - 2)));
     }
     let schedule = json!({ "tribunal_schedule": 1, "faults": faults }).to_string();
     let command = format!(
-        "run --cluster virtual --verify --seed 1 --rate 20 --system {} --schedule {} \
+        "run --cluster virtual --verify --seed {seed} --rate 20 --system {} --schedule {} \
          --time-limit {}s {flags}",
         tribunal.file("system.toml", system).parent().unwrap().display(),
         tribunal.file("schedule.json", &schedule).display(),
@@ -186,6 +195,27 @@ fn boot_id_and_shared_memory_outlast_only_a_kill() {
     let (ids, memory): (Vec<_>, Vec<_>) = lines.iter().map(|line| line.split_at(36)).unzip();
     assert_eq!(memory, ["", " file segment", ""]);
     assert!(ids[0] == ids[1] && ids[1] != ids[2], "{ids:?}");
+}
+
+#[test]
+fn a_kill_before_a_sync_leaves_the_data_unsynced() {
+    let steps = "import os, time; file = open('mark', 'xb', 0); os.sync(); time.sleep(2); \
+                 file.write(b'new'); os.fsync(file)";
+    let system = after("echo saw x$(cat mark); mkdir once && python3 -S {here}/steps.py & true");
+    let losses = |event: &str| {
+        let tribunal = store_with_disks().filter(|_| has_program("python3"))?;
+        tribunal.file("steps.py", steps);
+        let mut kill = fault("kill", "kill");
+        kill["on"] = json!({ "event": event, "what": "mark" });
+        let loses = |seed: &u32| {
+            let faults = [kill.clone(), fault("power", "power")];
+            run_with_seed(&tribunal, &system, &faults, (*seed, "")).exits(0);
+            seen(&tribunal)[1..] != ["xnew", "xnew"]
+        };
+        Some((1..=4).filter(loses).count())
+    };
+    let Some((before, after)) = losses("before-sync").zip(losses("syncs")) else { return };
+    assert!(before > 0 && after == 0, "{before}, {after}");
 }
 
 #[test]

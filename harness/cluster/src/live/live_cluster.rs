@@ -96,7 +96,7 @@ impl<H: Host> Cluster for LiveCluster<H> {
         if to.wants(Action::Prints) {
             self.dispatcher.logs.iter().for_each(|(node, logs)| logs.report_lines(*node, to));
         }
-        if to.wants(Action::Syncs) || to.wants(Action::Renames) {
+        if to.wants_files() {
             self.dispatcher.machines.iter().for_each(|machine| machine.report_files(to));
         }
         if to.wants(Action::Sends) {

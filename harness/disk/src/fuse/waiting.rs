@@ -40,6 +40,7 @@ pub(super) struct Waiting {
 impl Session {
     pub(super) fn begin_sync(&mut self, id: u64, file: Option<FileSync>) {
         let ino = file.as_ref().map_or(ROOT, |it| it.ino);
+        self.tell_listener(Action::BeforeSync, ino);
         let mut control = lock(&self.control);
         if !control.can_wait() {
             drop(control);

@@ -39,7 +39,7 @@ pub struct Disturbances {
     /// Whether the stalls are those of single threads, which the plan of a virtual run has held.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_holds: bool,
-    /// Those of the stalls in which a world has slowed a thread on its own, each with its node.
+    /// These stalls, each with its node. Files of release 0.1.3 lack them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) slowed_threads: Vec<(Option<NodeId>, Stall)>,
     /// Wipes that a node has overcome, each with the time at which the node served again.
@@ -54,19 +54,14 @@ pub struct Disturbances {
 }
 
 impl Disturbances {
-    /// Records holds that count as pauses, each with its beginning and its length.
-    pub(crate) fn note_holds(&mut self, holds: &[(Nanos, Nanos)]) {
+    /// Records holds that count as pauses, each with its node, its beginning and its length.
+    pub(crate) fn note_holds(&mut self, holds: &[(Option<NodeId>, Nanos, Nanos)]) {
         self.has_holds |= !holds.is_empty();
-        self.stalls.extend(holds.iter().map(|&(began, longest)| Stall { began, longest }));
-        self.stalls.sort_by_key(|it| it.began);
-    }
-
-    /// Records threads that a world has slowed, each with its node, the beginning and the length.
-    pub(crate) fn note_slowed_threads(&mut self, delays: &[(Option<NodeId>, Nanos, Nanos)]) {
-        for &(node, began, longest) in delays {
-            self.note_holds(&[(began, longest)]);
+        for &(node, began, longest) in holds {
+            self.stalls.push(Stall { began, longest });
             self.slowed_threads.push((node, Stall { began, longest }));
         }
+        self.stalls.sort_by_key(|it| it.began);
     }
 
     /// Records a delay of the driver at some time after `since`, if it is long enough.
@@ -125,8 +120,9 @@ impl Disturbances {
             let mut nodes = BTreeSet::new();
             for stuck in self.stalls.iter().filter(|hold| hold.longest >= STUCK_MIN) {
                 // A watchdog sees only the threads of its own node.
-                let node = self.slowed_threads.iter().find(|it| it.1 == *stuck).and_then(|it| it.0);
-                if nodes.insert(node) {
+                let own = self.slowed_threads.iter().filter(|it| it.1 == *stuck).map(|it| it.0);
+                let own = Some(Vec::from_iter(own)).filter(|it| !it.is_empty());
+                for node in own.unwrap_or(vec![None]).into_iter().filter(|it| nodes.insert(*it)) {
                     all.push(Excuse { node, ..Excuse::lasting(Hold, stuck.began, &of_giving_up) });
                 }
             }
@@ -187,7 +183,7 @@ mod tests {
     #[test]
     fn a_slowed_thread_lets_only_its_own_node_give_up() {
         let (mut disturbances, second) = (Disturbances::default(), Nanos::from_secs(1));
-        disturbances.note_slowed_threads(&[(Some(NodeId(2)), second, second)]);
+        disturbances.note_holds(&[(Some(NodeId(2)), second, second)]);
         let mut excuses = disturbances.excuses();
         excuses.retain(|it| it.cause == ExcuseCause::Hold);
         let explains = |incident| excuses.iter().any(|excuse| excuse.explains(&incident));

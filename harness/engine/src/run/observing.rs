@@ -57,7 +57,11 @@ impl Run {
         let is_kept = self.keeps(seen.action);
         let Observing { timeline, shape: words, awaited, .. } = &mut self.observing;
         match seen.action {
-            Action::Prints | Action::Answers | Action::Syncs | Action::Renames
+            Action::Prints
+            | Action::Answers
+            | Action::BeforeSync
+            | Action::Syncs
+            | Action::Renames
                 if self.live.is_some() =>
             {
                 line_shape(seen.what, words)

@@ -28,20 +28,15 @@ impl RunFolder {
         self.replace_json(FILE, &disturbances)
     }
 
-    /// Adds the holds of a virtual run that count as pauses, each with its beginning and length,
-    /// and the delays of its world, each also with its node.
+    /// Adds the holds and delays of a virtual run that count as pauses, each with its node, its
+    /// beginning and its length.
     ///
     /// # Errors
     /// If the file cannot be written.
     #[doc(hidden)]
-    pub fn note_holds(
-        &self,
-        holds: &[(Nanos, Nanos)],
-        delays: &[(Option<NodeId>, Nanos, Nanos)],
-    ) -> Result<(), StoreError> {
+    pub fn note_holds(&self, holds: &[(Option<NodeId>, Nanos, Nanos)]) -> Result<(), StoreError> {
         let mut disturbances = self.stored_disturbances().unwrap_or_default();
         disturbances.note_holds(holds);
-        disturbances.note_slowed_threads(delays);
         self.write_disturbances(&disturbances)
     }
 

@@ -62,7 +62,10 @@ impl fmt::Display for Trigger {
         if self.delay > Nanos::ZERO {
             write!(f, "{} after ", self.delay)?;
         }
-        write!(f, "a node {}", self.event.as_str())?;
+        match self.event {
+            Action::BeforeSync => write!(f, "a node is about to sync")?,
+            event => write!(f, "a node {}", event.as_str())?,
+        }
         match (self.event, self.what.as_str()) {
             (_, "") => {}
             (Action::Becomes, role) => write!(f, " {role}")?,

@@ -39,6 +39,9 @@ pub enum Action {
     /// A pod, or a live node that Tribunal started, prints a line on standard output or error.
     /// Secrets are masked.
     Prints,
+    /// An unmodified program has called a sync, which has had no effect yet. The text and the
+    /// clusters are those of `syncs`.
+    BeforeSync,
 }
 
 impl Action {
@@ -54,7 +57,14 @@ impl Action {
             Action::Syncs => "syncs",
             Action::Renames => "renames",
             Action::Prints => "prints",
+            Action::BeforeSync => "before-sync",
         }
+    }
+
+    /// Whether an unmodified program shows this only through the disk of power cuts.
+    #[doc(hidden)]
+    pub const fn is_of_files(self) -> bool {
+        matches!(self, Action::BeforeSync | Action::Syncs | Action::Renames)
     }
 }
 

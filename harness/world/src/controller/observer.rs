@@ -26,7 +26,7 @@ impl Observer {
 
 fn start(to: Observations) -> io::Result<()> {
     let (writer, reader) = pipe()?;
-    let mut actions = vec![Action::Sends, Action::Syncs, Action::Renames];
+    let mut actions = vec![Action::Sends, Action::BeforeSync, Action::Syncs, Action::Renames];
     actions.retain(|action| to.wants(*action));
     Request::Observe { pipe: writer.as_raw_fd(), actions }.ask::<()>()?;
     tokio::spawn(async move {

@@ -86,6 +86,11 @@ impl World {
         self.wait(call, OnSignal::Restart)
     }
 
+    /// Lets the handler of a waiting call also run after this time.
+    pub(super) fn look_again(&mut self, call: &Call, span: Time) {
+        self.thread(call.thread).wait.retry = Some(self.now + span);
+    }
+
     /// Waits for the next try of a call. The pauses grow to about 13 ms.
     pub(super) fn try_later(&mut self, call: &Call, on_signal: OnSignal) -> Handled {
         let now = self.now;

@@ -22,7 +22,10 @@ impl FaultEntry {
     /// Whether the nodes must report their roles before the targets can be chosen.
     pub(super) fn needs_roles(&self) -> bool {
         let is_placed = self.aim.place.is_some_and(|it| !matches!(it, Place::OtherThan(_)));
-        !(is_placed || self.record.planned.targets.are_named() || self.is_absent())
+        let targets = &self.record.planned.targets;
+        // The moment of the event would be over when the nodes have answered.
+        let is_urgent = self.aim.on.is_some() && *targets == Targets::All;
+        !(is_placed || is_urgent || targets.are_named() || self.is_absent())
     }
 
     /// Nodes that the fault stops, or cuts off from the majority in both directions. A leader that

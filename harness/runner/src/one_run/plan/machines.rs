@@ -133,7 +133,7 @@ impl PreparedTest {
         let refused = self.refused();
         let kind = |it: &PlannedFault| (!refused.contains_key(&it.id)).then(|| it.kind.installed());
         let mut kinds: Vec<FaultKind> = self.plan.schedule.faults.iter().filter_map(kind).collect();
-        if self.awaits(Action::Syncs) || self.awaits(Action::Renames) {
+        if self.awaits(Action::is_of_files) {
             // Only the disk of power cuts sees these calls.
             kinds.push(FaultKind::Power);
         }

@@ -15,7 +15,7 @@ impl PreparedTest {
 
     /// Reason why no run of this test shows such an action.
     pub(crate) fn unobservable(&self, action: Action) -> Option<&'static str> {
-        use Action::{Becomes, Prints, Reaches, Receives, Renames, Sends, Syncs};
+        use Action::{Becomes, BeforeSync, Prints, Reaches, Receives, Renames, Sends, Syncs};
         let programs = self.system.programs();
         let runs_already = || programs.and_then(Foreign::existing).is_some();
         let has_disk = |programs| self.lack(programs, FaultKind::Power).is_none();
@@ -28,7 +28,9 @@ impl PreparedTest {
                 _ => return None,
             },
             (Reaches, _) if self.system.marks().is_empty() => "the system reports no marks",
-            (Prints | Renames, Driver::Simulator) => "simulated nodes do not show that",
+            (BeforeSync | Prints | Renames, Driver::Simulator) => {
+                "simulated nodes do not show that"
+            }
             (_, Driver::Simulator) => return None,
             (Receives, _) => "only --cluster sim shows that",
             (Prints | Sends, _) if runs_already() && self.sites.selector.is_none() => {
@@ -36,12 +38,13 @@ impl PreparedTest {
             }
             (Sends, Driver::Processes | Driver::World) => return None,
             (Sends, _) => "only the clusters process, virtual and sim show that",
-            (Syncs | Renames, Driver::Namespaces | Driver::Containers | Driver::World)
-                if programs.is_some_and(has_disk) =>
-            {
+            (
+                BeforeSync | Syncs | Renames,
+                Driver::Namespaces | Driver::Containers | Driver::World,
+            ) if programs.is_some_and(has_disk) => {
                 return None;
             }
-            (Syncs | Renames, _) => {
+            (BeforeSync | Syncs | Renames, _) => {
                 "live nodes show that only as unmodified programs with --cluster namespace, or \
                  with --cluster docker --option disk-faults=on"
             }
@@ -60,8 +63,8 @@ impl PreparedTest {
     }
 
     /// Whether a fault waits for such an action, and the cluster can show it.
-    pub(crate) fn awaits(&self, action: Action) -> bool {
+    pub(crate) fn awaits(&self, is_meant: fn(Action) -> bool) -> bool {
         let mut triggers = self.test().faults.values().flat_map(|aim| aim.triggers());
-        triggers.any(|it| it.event == action) && self.observable(action)
+        triggers.any(|it| is_meant(it.event) && self.observable(it.event))
     }
 }

@@ -44,7 +44,8 @@ impl PreparedTest {
     fn trigger_flaw(&self, trigger: &Trigger) -> Option<String> {
         let (event, what) = (trigger.event.as_str(), trigger.what.as_str());
         if let Some(reason) = self.unobservable(trigger.event) {
-            return Some(format!("this run cannot see that a node {event}: {reason}"));
+            let any = Trigger::new(trigger.event, "");
+            return Some(format!("this run cannot see that {any}: {reason}"));
         }
         Some(match what {
             _ if trigger.skip > SKIP_MAX => format!("`skip` must be at most {SKIP_MAX}"),

@@ -127,7 +127,7 @@ fn real_cluster(
         program,
         uploads: uploads.map_err(too_many_files)?,
         sites: &prepared.sites,
-        awaits_sends: prepared.awaits(Action::Sends),
+        awaits_sends: prepared.awaits(|it| it == Action::Sends),
         deletes_pods: prepared.test().own_faults().contains(&FolderSystem::DELETE_POD),
         ports: prepared.system.programs().and_then(Foreign::ports),
         messages: prepared.system.programs().and_then(Foreign::messages),

@@ -9,6 +9,7 @@ use nix::errno::Errno;
 use tribunal_disk::Deferred;
 
 use super::Machine;
+use super::observations::REST;
 use crate::HostId;
 use crate::ids::Time;
 use crate::protocol::COMMAND;
@@ -22,6 +23,8 @@ pub(super) struct Unfinished {
     parts: VecDeque<Deferred>,
     /// Whether only an order can end the wait.
     pub(super) is_held: bool,
+    /// Whether it takes effect when its handler runs next, and not only at its end.
+    acts_early: bool,
 }
 
 impl World {
@@ -55,8 +58,15 @@ impl World {
             if !rest.parts.is_empty() {
                 let delay: Time = rest.parts.iter().map(|it| it.delay.as_nanos() as Time).sum();
                 let is_over = !world.delay(call, world.sync_time(call) + delay);
-                if is_over || call.is_first && world.sync_acts_at_once() {
+                if is_over || std::mem::take(&mut rest.acts_early) {
                     world.finish_parts(&mut rest, machine);
+                } else if call.is_first {
+                    // A fault that waits for the call comes before its effect.
+                    world.after_event();
+                    rest.acts_early = world.sync_acts_at_once();
+                    if rest.acts_early {
+                        world.look_again(call, REST);
+                    }
                 }
             }
             if rest.parts.is_empty() && !world.delay(call, 0) {
@@ -82,7 +92,7 @@ impl World {
         if matches!(call.number, libc::SYS_rename | libc::SYS_renameat | libc::SYS_renameat2) {
             self.after_event();
         }
-        Ok(Unfinished { result, parts: parts.into(), is_held: false })
+        Ok(Unfinished { result, parts: parts.into(), is_held: false, acts_early: false })
     }
 
     fn finish_parts(&mut self, rest: &mut Unfinished, machine: &Machine) {
@@ -105,7 +115,8 @@ impl World {
                 world.after_event();
                 return DONE;
             }
-            let held = Unfinished { result: Ok(0), parts: VecDeque::new(), is_held: true };
+            let parts = VecDeque::new();
+            let held = Unfinished { result: Ok(0), parts, is_held: true, acts_early: false };
             machine.unfinished.insert(call.thread, held);
             Ok(Outcome::Wait)
         })

@@ -14,7 +14,7 @@ use crate::supervisor::World;
 use crate::supervisor::call::Call;
 
 /// Time for which a thread stands still after an event. The engine begins a fault after half of it.
-const REST: Time = 2 * MICROSECOND;
+pub(super) const REST: Time = 2 * MICROSECOND;
 
 pub(super) struct Observer {
     /// Pipe to the controller, which does not block.

@@ -260,6 +260,12 @@ impl Memory {
         found.is_ok_and(|at| self.events[at].is_of(variant))
     }
 
+    /// Shape of the path that the nodes have synced most often.
+    pub(super) fn most_synced_file(&self) -> Option<&str> {
+        let syncs = self.events.iter().filter(|it| it.action == Action::Syncs);
+        syncs.max_by_key(|it| it.times).map(|it| it.shape.as_str())
+    }
+
     /// Draws an event. It prefers those that many runs have, but only a few times each: they mark
     /// the moments at which a system changes.
     pub(super) fn event(&self, variant: u32, random: &mut Random) -> Option<Trigger> {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::Timeline;
+use tribunal_engine::{Moment, Timeline};
 use tribunal_history::{Action, Digest, FaultFamily, FaultRecord, Nanos, NodeId, Trigger};
 
 use super::Candidate;
@@ -40,6 +40,9 @@ pub(super) struct Visit {
     pub(super) time: Nanos,
     pub(super) from: Nanos,
     pub(super) trigger: Trigger,
+    /// For a sync, the beginning and the event of a wait that ends at its call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) call: Option<(Nanos, Trigger)>,
     /// Whether the node renames a file at about this time, or syncs one that it seldom syncs.
     changes_files: bool,
 }
@@ -129,7 +132,7 @@ impl SeenSites {
 
     /// Forgets the calls that only a disk shows.
     pub(super) fn without_files(mut self) -> SeenSites {
-        self.visits.retain(|_, it| !matches!(it.trigger.event, Action::Syncs | Action::Renames));
+        self.visits.retain(|_, it| !it.trigger.event.is_of_files());
         self
     }
 }
@@ -156,13 +159,35 @@ fn unusual_calls(timeline: &Timeline) -> Vec<(NodeId, Nanos)> {
     calls
 }
 
-/// `None` if events like this one follow each other too closely for a wait to tell them apart.
 fn visit(
     timeline: &Timeline,
     position: usize,
     began: Nanos,
     unusual: &[(NodeId, Nanos)],
 ) -> Option<Visit> {
+    let (moment, kinds) = (timeline.moments[position], &timeline.kinds);
+    let (from, trigger) = wait_for(timeline, position, began)?;
+    let is_call = |it: &Moment| {
+        let kind = &kinds[it.kind];
+        (it.node, kind.action, &kind.shape) == (moment.node, Action::BeforeSync, &trigger.what)
+    };
+    let is_sync = trigger.event == Action::Syncs;
+    let call = is_sync.then(|| timeline.moments[..position].iter().rposition(is_call)).flatten();
+    let call = call.filter(|it| timeline.moments[*it].time > began);
+    let next = unusual.partition_point(|it| *it < (moment.node, moment.time.since(NEAR)));
+    Some(Visit {
+        node: moment.node,
+        time: moment.time.since(began),
+        from,
+        call: call.and_then(|it| wait_for(timeline, it, began)),
+        trigger,
+        changes_files: unusual.get(next).is_some_and(|it| *it <= (moment.node, moment.time + NEAR)),
+    })
+}
+
+/// Beginning and event of a wait that ends at this moment; `None` if events like it follow each
+/// other too closely for a wait to tell them apart.
+fn wait_for(timeline: &Timeline, position: usize, began: Nanos) -> Option<(Nanos, Trigger)> {
     let (moment, kinds) = (timeline.moments[position], &timeline.kinds);
     let mut trigger = Trigger::new(kinds[moment.kind].action, &kinds[moment.kind].shape);
     let matches: Vec<bool> =
@@ -177,14 +202,7 @@ fn visit(
         (first, trigger.skip) = (before.time, trigger.skip + 1);
         (trigger.skip <= SKIP_MAX).then_some(())?;
     }
-    let next = unusual.partition_point(|it| *it < (moment.node, moment.time.since(NEAR)));
-    Some(Visit {
-        node: moment.node,
-        time: moment.time.since(began),
-        from: from.since(began),
-        trigger,
-        changes_files: unusual.get(next).is_some_and(|it| *it <= (moment.node, moment.time + NEAR)),
-    })
+    Some((from.since(began), trigger))
 }
 
 /// Sites of all runs so far.

@@ -18,8 +18,11 @@ pub(super) fn add_holds(candidate: &mut Candidate, began: Nanos, source: &mut Se
         if candidate.load > Nanos::ZERO { candidate.load } else { source.test.plan.time_limit };
     // Most of the load should run freely.
     let room = load.0 / like.duration.times(3).0;
-    for _ in 0..one_of(source.random, &[0, 0, 10, 40]).min(room) {
-        let at = began + Nanos(source.random.below(load.0));
+    let count = one_of(source.random, &[0, 0, 10, 40]).min(room);
+    for number in 0..count {
+        // Long holds that follow each other closely would excuse a crash.
+        let slot = load.0 / count;
+        let at = began + Nanos(number * slot + source.random.below(slot - 2 * like.duration.0));
         let (node, nth) = (source.random.pick(&nodes).copied(), source.random.between(1, 3) as u32);
         candidate.timing.holds.extend(node.is_some().then_some(Hold { at, node, nth, ..like }));
     }

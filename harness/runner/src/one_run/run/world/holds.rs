@@ -1,7 +1,7 @@
 //! Branches, holds and delays in the report, and those that count as pauses.
 
 use tribunal_engine::{RunFolder, RunOutput};
-use tribunal_history::{GateKind, Hold, Nanos, WorldTiming};
+use tribunal_history::{GateKind, Hold, Nanos, NodeId, WorldTiming};
 use tribunal_world::{Delay, DelayCause, Ending, HeldThread};
 
 /// Largest number of branches, and of holds, that the report names.
@@ -32,9 +32,10 @@ pub(super) fn note(
         [] => "none, because no hold met its call during the load".to_owned(),
         _ => listed(texts.into_iter()),
     }));
-    let delays = Vec::from_iter(delays.iter().map(|it| (it.node, it.began, it.lasted)));
+    let mut all = pauses(held);
+    all.extend(delays.iter().map(|it| (it.node, it.began, it.lasted)));
     // Without the file a hold could accuse the system, so the run then gets no verdict.
-    if let Err(error) = folder.note_holds(&pauses(held), &delays) {
+    if let Err(error) = folder.note_holds(&all) {
         output.harness_errors.push(error.to_string());
         output.cut_short = true;
     }
@@ -55,19 +56,22 @@ fn listed(texts: impl ExactSizeIterator<Item = String>) -> String {
     texts.take(NAMED_MAX).chain(rest).collect::<Vec<_>>().join("; ")
 }
 
-/// Beginning of each pause, with the length of the holds in its window. `held` is in order of time.
-fn pauses(held: &[HeldThread]) -> Vec<(Nanos, Nanos)> {
+/// Node and beginning of each pause, with the length of that node's holds in its window. `held` is
+/// in order of time.
+fn pauses(held: &[HeldThread]) -> Vec<(Option<NodeId>, Nanos, Nanos)> {
     let pause = |(position, first): (usize, &HeldThread)| {
         let near = held[position..].iter().take_while(|it| it.began < first.began + WINDOW);
-        let sum = Nanos(near.map(|it| it.lasted.0).sum());
-        (first.lasted > Hold::BRIEF_MAX || sum > SUM_MAX).then_some((first.began, sum))
+        let sum = Nanos(near.clone().map(|it| it.lasted.0).sum());
+        let own = Nanos(near.filter(|it| it.node == first.node).map(|it| it.lasted.0).sum());
+        let is_pause = first.lasted > Hold::BRIEF_MAX || sum > SUM_MAX;
+        is_pause.then_some((Some(first.node), first.began, own))
     };
     held.iter().enumerate().filter_map(pause).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use tribunal_history::{HoldSide, NodeId};
+    use tribunal_history::HoldSide;
 
     use super::*;
 
@@ -82,10 +86,24 @@ mod tests {
                 began: Nanos::from_millis(500 + number * interval),
                 lasted: Nanos::from_millis(length),
             });
-            pauses(&held.collect::<Vec<_>>()).first().map(|it| (it.0.as_millis(), it.1.as_millis()))
+            pauses(&held.collect::<Vec<_>>()).first().map(|it| (it.1.as_millis(), it.2.as_millis()))
         };
         assert_eq!(first_pause(1, 0, 11), Some((500, 11)));
         assert_eq!(first_pause(50, 100, 10), None);
         assert_eq!(first_pause(11, 10, 10), Some((500, 110)));
+    }
+
+    #[test]
+    fn holds_of_two_nodes_are_no_long_hold_of_one() {
+        let lasted = Nanos::from_millis(900);
+        let held = [1, 2].map(|node| HeldThread {
+            node: NodeId(node),
+            thread: 7,
+            call: "fsync".into(),
+            side: HoldSide::Before,
+            began: Nanos::ZERO,
+            lasted,
+        });
+        assert_eq!(pauses(&held), [1, 2].map(|it| (Some(NodeId(it)), Nanos::ZERO, lasted)));
     }
 }

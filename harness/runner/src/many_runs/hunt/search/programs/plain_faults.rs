@@ -2,14 +2,18 @@
 //! it.
 
 use tribunal_history::{
-    FaultSpec, LinkHeal, MachinePart, Nanos, NodeId, PartitionShape, PlannedKind, Targets,
+    Action, FaultId, FaultSpec, LinkHeal, MachinePart, Nanos, NodeId, PartitionShape, PlannedKind,
+    Targets, Trigger,
 };
+use tribunal_nemesis::SequenceBuilder;
 
-use crate::many_runs::hunt::search::Candidate;
 use crate::many_runs::hunt::search::sequences::Sequences;
+use crate::many_runs::hunt::search::{Candidate, one_of};
 
 /// Time for which a crashed node stays down.
 const CRASH: Nanos = Nanos::from_millis(20);
+/// Time after which a file system has committed its journal by itself.
+const COMMIT_WAIT: Nanos = Nanos::from_secs(6);
 
 fn plain(kind: PlannedKind, targets: Targets, lasts: Nanos) -> FaultSpec {
     FaultSpec { lasts: Some(lasts), overlaps: true, ..FaultSpec::new(kind, targets) }
@@ -26,9 +30,24 @@ pub(super) fn crash(candidate: &Candidate, source: &mut Sequences<'_>) -> Option
     Some(plain(kind, Targets::One, CRASH))
 }
 
-/// A brief power cut, in a run that has disks.
-pub(super) fn power_cut(targets: Targets, source: &Sequences<'_>) -> Option<FaultSpec> {
-    source.has_item("power").then(|| plain(PlannedKind::Power, targets, CRASH))
+/// Adds a kill of one node or all that waits for the call of a sync, and a power cut after their
+/// next start. That start reads data which the cut can still take. Returns the cut, and the time
+/// for which the nodes stay down before it.
+pub(super) fn leave_unsynced(
+    candidate: &mut Candidate,
+    (after, delay): (Option<FaultId>, Nanos),
+    kill: FaultSpec,
+    source: &mut Sequences<'_>,
+) -> (Option<FaultId>, Nanos) {
+    let down = one_of(source.random, &[CRASH, COMMIT_WAIT]);
+    let mut cut = plain(PlannedKind::Power, kill.targets.clone(), CRASH);
+    let is_placed = kill.place.is_some();
+    let kill = candidate.steps.follow(after, delay, FaultSpec { lasts: Some(down), ..kill });
+    cut.place = is_placed.then_some(SequenceBuilder::SAME_NODES);
+    let started = cut.on.insert(Trigger::new(Action::Starts, ""));
+    started.skip = if is_placed { 0 } else { source.harmed_nodes().len().saturating_sub(1) as u32 };
+    started.delay = source.time(-8, -2);
+    (kill.and_then(|_| candidate.steps.follow(kill, down, cut)), down)
 }
 
 /// A cut between the clients and all nodes.

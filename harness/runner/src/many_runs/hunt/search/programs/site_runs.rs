@@ -1,12 +1,10 @@
 //! *Site runs*: a world repeats a run up to a site, the node crashes there, and the run goes on in
 //! a way that shows the damage.
 
-use tribunal_history::{
-    Action, FaultFamily, FaultSpec, HeldCall, Hold, HoldSide, Nanos, NodeId, Place, Random, Targets,
-};
+use tribunal_history::{FaultFamily, FaultSpec, Nanos, NodeId, Place, Random, Targets};
 
 use super::maintenance;
-use super::plain_faults::{absence, client_cut, crash, only, power_cut};
+use super::plain_faults::{absence, client_cut, crash, leave_unsynced, only};
 use super::times::Times;
 use crate::failure::Failure;
 use crate::many_runs::hunt::search::candidate::{LOAD, SITE_LOAD};
@@ -16,14 +14,11 @@ use crate::many_runs::hunt::search::variation::keep_until;
 use crate::many_runs::hunt::search::{Candidate, Search};
 
 /// Number of runs before the first site run, and of later runs of which the last is one. Site runs
-/// cost about a third of what others do.
+/// cost about half of what others do.
 const FIRST: u64 = 10;
-const PERIOD: u64 = 2;
+const PERIOD: u64 = 3;
 /// Time for a few commands and operations.
 const WHILE: Nanos = Nanos::from_secs(2);
-
-/// Time after which a file system has committed its journal by itself.
-const COMMIT_WAIT: Nanos = Nanos::from_secs(6);
 
 /// Run to repeat, and the moment of the crash.
 pub(crate) struct SiteTurn(Candidate, Visit);
@@ -55,49 +50,21 @@ pub(in crate::many_runs::hunt::search) fn draw_site(
         return Ok(search.vary(0, source.random)?.unwrap_or(candidate));
     };
     keep_until(&mut candidate, visit.time);
-    if visit.trigger.event == Action::Syncs
+    let crash = FaultSpec { place: Some(Place::Node), ..crash };
+    if let Some((from, call)) = &visit.call
         && crash.family() == FaultFamily::Kill
-        && let Some(power) = power_cut(only(visit.node), &source)
-        && source.random.chance(2, 3)
+        && source.has_item("power")
+        && source.random.chance(1, 2)
     {
-        leave_unsynced(&mut candidate, visit, [crash, power], times, &mut source);
+        let kill = FaultSpec { on: Some(call.clone()), ..crash };
+        let down = leave_unsynced(&mut candidate, (None, *from), kill, &mut source).1;
+        candidate.load = visit.time + down + times.restart.times(3) + times.failover + WHILE;
         return Ok(candidate);
     }
     let on = Some(visit.trigger.clone());
-    let crash = FaultSpec { on, place: Some(Place::Node), ..crash };
-    candidate.steps.follow(None, visit.from, crash);
+    candidate.steps.follow(None, visit.from, FaultSpec { on, ..crash });
     go_on(&mut candidate, visit, times, &mut source);
     Ok(candidate)
-}
-
-/// Kills the node before its sync, and cuts the power after its next start. That start reads data
-/// which the cut can still take.
-fn leave_unsynced(
-    candidate: &mut Candidate,
-    visit: &Visit,
-    [kill, power]: [FaultSpec; 2],
-    times: Times,
-    source: &mut Sequences<'_>,
-) {
-    // The site's time is that of the sync's end.
-    let delay = source.test.plan.options.get("sync-delay-ms").and_then(|it| it.parse().ok());
-    let called = visit.time.since(Nanos::from_millis(delay.unwrap_or(0)));
-    candidate.timing.holds.push(Hold {
-        at: candidate.load_began + called.since(Nanos::from_millis(1)),
-        node: Some(visit.node),
-        call: HeldCall::Sync,
-        nth: 1,
-        side: HoldSide::Before,
-        duration: Hold::BRIEF_MAX,
-    });
-    let now = called + Nanos::from_millis(3);
-    let down =
-        if source.random.chance(1, 2) { COMMIT_WAIT } else { kill.lasts.unwrap_or_default() };
-    let kill = FaultSpec { targets: only(visit.node), lasts: Some(down), ..kill };
-    let cut_at = now + down + times.restart + source.around(times.restart);
-    candidate.steps.follow(None, now, kill);
-    candidate.steps.follow(None, cut_at, power);
-    candidate.load = cut_at + times.restart + times.failover + WHILE;
 }
 
 /// Adds the faults after the crash, and sets the length of the load.

@@ -9,6 +9,7 @@ use tribunal_history::{
 };
 use tribunal_nemesis::STEPS_MAX;
 
+use super::plain_faults::leave_unsynced;
 use super::styles::STORAGE;
 use super::times::Times;
 use super::worlds::STORAGE_RATE;
@@ -24,6 +25,8 @@ use crate::one_run::plan::PreparedTest;
 const PERIOD: u64 = 5;
 /// The same for a cluster in a world, where restarts cost more than anything else.
 const WORLD_PERIOD: u64 = 12;
+/// Number of runs after which that period doubles. A missing sync has mostly shown by then.
+const WORLD_EARLY_RUNS: u64 = 4 * WORLD_PERIOD;
 /// Nemeses of a run of cuts, in turn. The cut after a kill loses what the restart read unsynced.
 const CUTS: [&str; 7] = [
     "power",
@@ -43,6 +46,8 @@ const ERRORS: [&str; 11] = {
 const CUTS_LOAD: Nanos = Nanos::from_secs(30);
 /// The same in a world, where each restart costs processor time but hardly any virtual time.
 const WORLD_CUTS_LOAD: Nanos = Nanos::from_secs(16);
+/// Number of first cuts for whose waits that load gets longer.
+const LONGER_FOR: usize = 12;
 /// Length of a kill or a plain cut.
 const OUTAGE: Nanos = Nanos::from_millis(20);
 /// Length of a fault that waits for a call.
@@ -78,7 +83,9 @@ impl Search {
             _ if self.is_virtual() => (&[2], WORLD_PERIOD),
             _ => (&[2], PERIOD),
         };
-        let later = (made % period == period - 1).then(|| early.len() + (made / period) as usize);
+        let late = if period == WORLD_PERIOD { made.saturating_sub(WORLD_EARLY_RUNS) } else { 0 };
+        let is_due = made % period == period - 1 && (late / period).is_multiple_of(2);
+        let later = is_due.then(|| early.len() + (made / period - late / period / 2) as usize);
         let turn = early.iter().position(|it| *it == made).or(later)?;
         let test = self.without_faults(&Candidate::default()).ok()?;
         let (family, round) = match [Disk, Power].map(|it| !levels(self, &test, it).is_empty()) {
@@ -154,7 +161,23 @@ pub(in crate::many_runs::hunt::search) fn draw_storage(
     let is_plain = search.is_virtual() && family == Power && round == 0;
     let is_plain = is_plain && source.items.iter().any(|item| item.name == CUTS[0]);
     let names = if is_plain { &CUTS[..1] } else { nemeses(family) };
-    for name in names.iter().cycle().take(count) {
+    // Only a world can kill a node between a write and its sync.
+    let may_kill = search.is_virtual() && family == Power && round > 0 && !is_given;
+    // A node also syncs other files while it starts, when it has no data of clients to lose.
+    let log = search.memory.most_synced_file().filter(|_| may_kill && source.has_item("power"));
+    for (number, name) in names.iter().cycle().take(count).enumerate() {
+        if let Some(log) = log.filter(|_| number.is_multiple_of(4))
+            && let Some(mut kill) = brief_fault("kill", &mut source)
+        {
+            kill.targets = Targets::All;
+            kill.on.insert(Trigger::new(Action::BeforeSync, log)).skip =
+                source.random.between(3, 10) as u32;
+            let (cut, down) = leave_unsynced(&mut candidate, (last, delay), kill, &mut source);
+            (last, delay) = (cut.or(last), OUTAGE);
+            if search.given.time_limit.is_none() && number < LONGER_FOR {
+                candidate.load = candidate.load + down;
+            }
+        }
         let Some(mut fault) = brief_fault(name, &mut source) else { continue };
         if family == Disk || !is_given {
             fault.targets = targets.clone();

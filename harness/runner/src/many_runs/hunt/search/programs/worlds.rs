@@ -37,7 +37,7 @@ const fn load(name: &'static str, style: Style, operations: u64, paces: u64, sha
 }
 
 /// The first runs have these loads in turn. Those that need known events come last.
-const LOADS: [Load; 11] = [
+const LOADS: [Load; 10] = [
     load("failovers", FAILOVERS, 400, 10, 2),
     load("stalls", STALLS, 400, 15, 2),
     load("races", RACES, 1_500, 0, 2),
@@ -45,10 +45,9 @@ const LOADS: [Load; 11] = [
     load("crashes", CRASHES, 400, 8, 2),
     load("fitted", FITTED, 300, 0, 1),
     load("maintenance", MAINTENANCE, 250, 8, 10),
-    load("absence", ABSENCES, 200, 10, 8),
+    load("absence", ABSENCES, 200, 10, 10),
     load(STORM_LOAD, STORM, 250, 60, 8),
-    load("mixed", MIXED, 400, 15, 2),
-    load("lags", LAGS, 600, 15, 5),
+    load("lags", LAGS, 400, 15, 7),
 ];
 /// Number of first runs with the usual workload.
 const USUAL_RUNS: u64 = 3;
@@ -97,8 +96,7 @@ pub(super) fn draw(
         _ => load.operations * if round > 0 { one_of(random, &SIZES) } else { 1 },
     };
     let mut source = Sequences::new(search, &test, &candidate, random);
-    add_faults(search, &mut candidate, load, round, &mut source);
-    let length = if candidate.load > Nanos::ZERO { candidate.load } else { test.plan.time_limit };
+    let length = add_faults(search, &mut candidate, load, round, &mut source);
     candidate.set("rate", &(operations * 1_000 / length.as_millis().max(1)).max(RATE_MIN));
     timing::add_holds(&mut candidate, times.set_up, &mut source);
     Ok(candidate)
@@ -131,14 +129,15 @@ fn settings(
     candidate
 }
 
-/// Also sets the length of the load, unless the run fits it to its faults.
+/// Also sets the length of the load, unless the run fits it to its faults. Returns the time for
+/// which the operations of the load are meant.
 fn add_faults(
     search: &Search,
     candidate: &mut Candidate,
     load: &Load,
     round: usize,
     source: &mut Sequences<'_>,
-) {
+) -> Nanos {
     let (given, times) = (&search.given, search.memory.times.typical(search.usual.fitting.times));
     let fixed = given.time_limit.as_ref().map(|_| source.test.plan.time_limit);
     // The first runs are short, so that a hunt soon meets every load.
@@ -149,14 +148,19 @@ fn add_faults(
     candidate.load = fixed.unwrap_or(length);
     if matches!(load.style.faults, Faults::None) && given.nemesis.is_none() {
         candidate.load = fixed.unwrap_or(BURST);
-        return;
+        return candidate.load;
     }
     // Only a disk shows the sites among syncs and renames.
     let seeks_sites = matches!(load.style.faults, Faults::Maintenance | Faults::Absence);
     if seeks_sites && source.test.can_watch_files() {
         candidate.timing.equipment.insert(MachinePart::Disk);
     }
-    let whole = Nanos::ZERO..candidate.load;
+    // These choose targets, but named nemeses keep theirs.
+    let may_aim = !source.has_given_aims && !pool.is_empty();
+    if matches!(load.style.faults, Faults::Absence) && may_aim {
+        absences::fill(candidate, (times, fixed.is_none()), source);
+    }
+    let (has_absence, whole) = (!candidate.steps.is_empty(), Nanos::ZERO..candidate.load);
     match load.style.faults {
         Faults::Maintenance => maintenance::add(candidate, whole, (2, times), source),
         Faults::Sequences(_) | Faults::Storms | Faults::Absence if source.random.chance(1, 2) => {
@@ -164,33 +168,25 @@ fn add_faults(
         }
         _ => {}
     }
-    let commands = candidate.steps.len();
     match load.style.faults {
-        _ if pool.is_empty() => {}
-        Faults::Maintenance if commands == 0 => {
+        _ if pool.is_empty() || has_absence => {}
+        Faults::Maintenance if candidate.steps.is_empty() => {
             shapes::fill(candidate, &CRASHES, &pool, times, source);
         }
-        // These choose targets, but named nemeses keep theirs.
-        Faults::Storms | Faults::Absence if source.has_given_aims => {
-            shapes::fill(candidate, &MIXED, &pool, times, source);
-        }
-        Faults::Storms => {
+        Faults::Storms if may_aim => {
             source.keep_repeatable();
             if source.random.chance(3, 4) {
                 source.add_slow_network(candidate);
             }
             storms::fill(candidate, Nanos::ZERO, source);
         }
-        Faults::Absence => {
-            absences::fill(candidate, times, source);
-            if candidate.steps.len() == commands {
-                shapes::fill(candidate, &MIXED, &pool, times, source);
-            }
-        }
+        Faults::Storms | Faults::Absence => shapes::fill(candidate, &MIXED, &pool, times, source),
         _ => shapes::fill(candidate, &load.style, &pool, times, source),
     }
     if candidate.steps.is_empty() {
         candidate.load = Nanos::ZERO;
         candidate.set("nemesis", &names);
+        return source.test.plan.time_limit;
     }
+    fixed.unwrap_or(length)
 }
