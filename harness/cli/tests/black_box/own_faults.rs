@@ -159,6 +159,51 @@ fn a_command_that_dies_with_its_node_is_unsure() {
 }
 
 #[test]
+fn a_command_that_fails_during_a_crash_is_unsure() {
+    if !has_program("redis-server") || !has_namespaces() {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let tables = fault("wait", "start = $(redis-cli -e -h {address.client.host} blpop none 0)");
+    let kill = json!({ "family": "kill", "kind": "kill", "at": "710ms", "lasts": "100ms" });
+    let faults = json!([{ "own": "wait", "lasts": "100ms" }, kill]);
+    run(&tribunal, &tables, faults, "--cluster virtual --rate 20 --fail-on harness").exits(0);
+    assert_evidence(&tribunal, 1, &["indeterminate", "exit status 1"]);
+}
+
+#[test]
+fn a_command_precedes_the_kill_during_it_after_shrinking() {
+    if !has_program("redis-server") || !has_namespaces() {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    // The server refuses to start if it is killed during this command.
+    let start = "echo junk >{data}/appendonlydir/junk; cd {data}/appendonlydir; \
+                 mv *.manifest kept; mv junk appendonly.aof.manifest; sleep 1; \
+                 mv kept appendonly.aof.manifest";
+    let tables = fault("swap", &format!("outside = false\nstart = $({start})"));
+    let kill = json!({ "family": "kill", "kind": "kill", "at": "710ms", "lasts": "100ms" });
+    let faults = json!([{ "own": "swap", "lasts": "100ms" }, kill]);
+    run(&tribunal, &tables, faults, "--cluster virtual --rate 20 --recovery-limit 1s").exits(1);
+    let result = call(&tribunal, &tables, "shrink latest --time-limit 2s").stderr;
+    let place = |words| result.find(words).unwrap_or_else(|| panic!("{result}"));
+    assert!(place("fault 1: 'swap'") < place("fault 2: a kill"), "{result}");
+}
+
+#[test]
+fn a_command_is_skipped_while_an_earlier_one_runs() {
+    if !has_program("redis-server") || !has_namespaces() {
+        return;
+    }
+    let (tribunal, tables) = (Tribunal::new(), fault("slow", "start = $(sleep 0.5)"));
+    let at = |time| json!({ "own": "slow", "at": time, "lasts": "100ms", "overlaps": true });
+    let faults = json!([at("100ms"), at("300ms"), at("800ms")]);
+    run(&tribunal, &tables, faults, "--cluster virtual --rate 20 --fail-on harness").exits(0);
+    assert_evidence(&tribunal, 2, &["skipped", "an earlier 'slow' still runs on n1"]);
+    assert_evidence(&tribunal, 3, &["exit status 0"]);
+}
+
+#[test]
 fn a_heal_outlasts_other_faults_and_may_fail_after_them() {
     if !has_program("redis-server") {
         return;

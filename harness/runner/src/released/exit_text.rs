@@ -27,6 +27,11 @@ pub(crate) fn is_abort(status: &str) -> bool {
     status.ends_with("SIGABRT") || status.ends_with("exit status 134")
 }
 
+/// The status without the remark that the node was not ready. Timing decides whether it has one.
+pub(crate) fn without_readiness(status: &str) -> &str {
+    status.strip_suffix(" before it was ready").unwrap_or(status)
+}
+
 /// Whether a node has ended because the machine's disk was full.
 pub(crate) fn ended_on_full_disk(summary: &RunSummary) -> bool {
     summary.harness_error.as_ref().is_some_and(|error| error.contains(DISK_IS_FULL))

@@ -238,6 +238,11 @@ impl Conduct {
         end
     }
 
+    /// Whether the fault leaves its node running, and has nothing to undo.
+    fn is_plain_command(&self) -> bool {
+        self.recipe.fate == NodeFate::Runs && self.steps().heal.is_none()
+    }
+
     /// Runs a command, and repeats it if it must succeed.
     async fn run(
         &self,
@@ -255,6 +260,10 @@ impl Conduct {
                 // Another fault may block or kill a command.
                 None if !was_disturbed => {
                     self.report_harness_error(end.text());
+                    Err(Halt::Unsure)
+                }
+                // The fault may have ended the server or the connection in the middle of the work.
+                Some(_) if was_disturbed && is_start && self.is_plain_command() => {
                     Err(Halt::Unsure)
                 }
                 // A later refusal says nothing about the attempt that was unsure.

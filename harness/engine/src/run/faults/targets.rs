@@ -98,7 +98,9 @@ impl FaultTracker {
             return self.update_survivable();
         }
         entry.record.observed = Some(roles.clone());
-        let chosen = self.choose(&self.entries[index], known, &down);
+        let chosen = self.choose(&self.entries[index], known, &down).and_then(|chosen| {
+            self.refuse_queued_command(&self.entries[index], &chosen.1.fault.nodes).map(|()| chosen)
+        });
         let limit = match self.is_live_wipe(&self.entries[index]) {
             true => WIPE_TIMEOUT,
             false => INSTALL_TIMEOUT,
@@ -128,6 +130,23 @@ impl FaultTracker {
                 self.update_survivable();
             }
             Err(reason) => entry.skip(reason, out),
+        }
+    }
+
+    /// Commands that come faster than they end would queue until one exceeds its time limit.
+    fn refuse_queued_command(&self, entry: &FaultEntry, nodes: &[NodeId]) -> Result<(), String> {
+        let is_command = entry.record.planned.kind == PlannedKind::HandOver;
+        let Some(name) = entry.aim.own.as_ref().filter(|_| is_command) else { return Ok(()) };
+        let earlier = self.entries.iter().filter(|it| {
+            it.stage == Stage::Installing
+                && it.aim.own == entry.aim.own
+                && it.record.begun < entry.record.begun
+        });
+        let mut busy =
+            earlier.filter_map(|it| it.record.resolved.as_ref()).flat_map(|it| &it.nodes);
+        match busy.find(|it| nodes.contains(it)) {
+            Some(node) => Err(format!("an earlier '{name}' still runs on {node}")),
+            None => Ok(()),
         }
     }
 

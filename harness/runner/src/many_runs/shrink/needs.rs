@@ -16,19 +16,27 @@ const LISTED_FAULTS_MAX: usize = 20;
 /// Largest number of links that are named.
 const LINKS_MAX: usize = 4;
 
+/// Parts of a plan without which its runs have passed.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Needed {
+    pub(super) faults: Vec<FaultId>,
+    pub(super) has_crash_model: bool,
+}
+
 /// A sentence such as `a pause of the leader for 7 s, then a cut of n2 for 500 ms`.
 pub(crate) fn needs(run: &FinishedRun) -> String {
     needs_among(run, None)
 }
 
 /// As [`needs`], but only counts the faults that are not `shown` to be needed.
-pub(super) fn needs_among(run: &FinishedRun, shown: Option<&[FaultId]>) -> String {
+pub(super) fn needs_among(run: &FinishedRun, shown: Option<&Needed>) -> String {
     let all = FailedRun::new(None, &run.record, &run.trial.phases).faults;
     // The heal of a failed sync loses what a power cut would.
     let families = [FaultFamily::Power, FaultFamily::Disk];
     let loses_data = all.iter().any(|(_, it)| families.contains(&it.planned.family));
-    let (needed, others): (Vec<_>, Vec<_>) =
-        all.into_iter().partition(|(_, it)| shown.is_none_or(|ids| ids.contains(&it.planned.id)));
+    let (needed, others): (Vec<_>, Vec<_>) = all
+        .into_iter()
+        .partition(|(_, it)| shown.is_none_or(|all| all.faults.contains(&it.planned.id)));
     let mut sentence = match (needed.is_empty(), others.len()) {
         (_, 0) => sequence(&needed, run),
         (true, 1) => "perhaps its one fault".to_owned(),
@@ -42,6 +50,9 @@ pub(super) fn needs_among(run: &FinishedRun, shown: Option<&[FaultId]>) -> Strin
         holds => sentence += &format!(", with {} holds of threads", holds.len()),
     }
     match run.trial.plan.options.get(CRASH_MODEL).filter(|_| loses_data) {
+        Some(model) if shown.is_some_and(|it| !it.has_crash_model) => {
+            format!("{sentence}, and perhaps {CRASH_MODEL}={model}")
+        }
         Some(model) => format!("{sentence}, under {CRASH_MODEL}={model}"),
         None => sentence,
     }

@@ -69,7 +69,10 @@ impl FailedRun {
         let load = load_start(phases);
         let mut faults: Vec<(Nanos, FaultRecord)> = Vec::new();
         for fault in &record.faults {
-            let Some(start) = fault.installed.map(|at| at.since(load)) else { continue };
+            let Some(installed) = fault.installed else { continue };
+            // A command acts while it runs, and is installed only at its end.
+            let is_own = record.test().spec(&fault.planned).own_name().is_some();
+            let start = fault.begun.filter(|_| is_own).unwrap_or(installed).since(load);
             faults.insert(faults.partition_point(|it| it.0 <= start), (start, fault.clone()));
         }
         FailedRun { load, at, faults, ..FailedRun::default() }
@@ -97,6 +100,12 @@ impl FailedRun {
             }
         }
         failed
+    }
+
+    /// Time from which the delay of a fault after this one counts.
+    pub(super) fn installed(&self, id: FaultId) -> Option<Nanos> {
+        let (start, fault) = self.fault(id)?;
+        Some(fault.installed.map_or(*start, |it| it.since(self.load)))
     }
 
     /// Start and record of a fault, if it was installed.

@@ -1,11 +1,11 @@
 //! Stores and describes the small run.
 
 use tribunal_history::{
-    FaultId, Finding, GateKind, Plan, RunLine, ShrinkSummary, Status, Verdict, WorldTiming,
+    Finding, GateKind, Plan, RunLine, ShrinkSummary, Status, Verdict, WorldTiming,
 };
 use tribunal_reports::rate_words;
 
-use super::needs::{needs_among, schedule_lines};
+use super::needs::{Needed, needs_among, schedule_lines};
 use super::oracle::{Count, Effort};
 use super::regression_file::{REGRESSION_FILE, write_around};
 use super::schedule::Around;
@@ -49,8 +49,8 @@ pub(super) struct Reduced {
     pub(super) effort: Effort,
     /// Fresh live runs, or simulations with other seeds.
     pub(super) fresh: Count,
-    /// Faults that were shown to be needed; `None` for all.
-    pub(super) needed: Option<Vec<FaultId>>,
+    /// `None` if all of the run is needed.
+    pub(super) needed: Option<Needed>,
     /// Reason why steps were left untried.
     pub(super) stopped: Option<&'static str>,
     pub(super) world: Option<InWorld>,
@@ -73,7 +73,7 @@ impl Reduced {
     /// # Errors
     /// If a file cannot be written.
     pub(super) fn store(mut self, context: &Context, original: String) -> Result<Shrunk, Failure> {
-        let (needs, rate) = (needs_among(&self.run, self.needed.as_deref()), self.rate());
+        let (needs, rate) = (needs_among(&self.run, self.needed.as_ref()), self.rate());
         let mut lines = self.effort_lines();
         lines.extend(schedule_lines(&self.run));
         lines.extend([format!("  needs: {needs}"), format!("  fails: {rate}")]);

@@ -13,16 +13,22 @@ impl Search {
         let Some(folder) = self.usual.system.folder() else { return Vec::new() };
         let (sites, mut notes) = (&self.memory.sites, Vec::new());
         let (crashed, all) = sites.crashed();
-        if all > 0 {
+        if all > 0 && self.menu.offers(&self.usual, |it| ["kill", "power"].contains(&&*it.name)) {
             notes.push(format!(
                 "{crashed} of {all} sites (syncs, renames, sends and log lines) have had a crash"
             ));
         }
         let declared = self.usual.system.fault_names(&self.usual.plan).own;
-        if !declared.iter().any(super::menu::is_command) {
-            notes.push(
+        let is_claimed = self.menu.offers(&self.usual, |it| it.is_command);
+        match declared.iter().find(|it| super::menu::is_command(it)) {
+            None => notes.push(
                 "no maintenance is declared; add commands such as a compaction as [[fault]]".into(),
-            );
+            ),
+            Some(first) if self.given.nemesis.is_none() && !is_claimed => {
+                let name = &first.name;
+                notes.push(format!("no maintenance is claimed; add '{name}' to a claim's faults"));
+            }
+            Some(_) => {}
         }
         if folder.draw_options(Seed(0)).is_empty() {
             notes.push("no threshold varies; give small values under [ranges]".into());

@@ -68,6 +68,12 @@ impl Menu {
         self.items.iter().any(|item| item.name == name)
     }
 
+    /// Whether some level of the test's claim has such a nemesis.
+    pub(super) fn offers(&self, test: &PreparedTest, is_meant: fn(&Item) -> bool) -> bool {
+        let levels = test.claim().rungs;
+        levels.iter().flat_map(|level| self.within(test, Some(level))).any(is_meant)
+    }
+
     /// Whether the user has named a fault for which this test has too few nodes.
     pub(super) fn needs_more_nodes(&self, test: &PreparedTest) -> bool {
         let lacks_nodes = |it: &Item| !it.is_own && !has_nodes_for(test, it.info.family);

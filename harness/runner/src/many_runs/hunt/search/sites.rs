@@ -52,6 +52,8 @@ pub(super) struct Visit {
 pub(super) struct SeenSites {
     visits: BTreeMap<u64, Visit>,
     crashed: Vec<u64>,
+    /// Whether a node has changed its files at another time than that of a start.
+    has_changed_files: bool,
 }
 
 /// Latest line of a node, and the number of its calls of each kind since then.
@@ -124,7 +126,18 @@ impl SeenSites {
             let mut near = latest.take_while(|(it, _)| time.since(it.time) <= CRASH_DELAY);
             near.find(|(it, _)| it.node == node).map(|(_, site)| *site)
         };
+        let is_at_start = |(node, time): (NodeId, Nanos)| {
+            let down = crashes(faults).filter(|it| it.0 == node && it.1 <= time).map(|it| it.1);
+            let is_ready =
+                |it: &Moment| (it.node, timeline.kinds[it.kind].action) == (node, Action::Starts);
+            down.max().is_some_and(|down| {
+                let from = timeline.moments.partition_point(|it| it.time < down);
+                !timeline.moments[from..].iter().take_while(|it| it.time < time).any(is_ready)
+            })
+        };
+        let mut in_load = unusual.iter().filter(|(_, time)| (began..ended).contains(time));
         SeenSites {
+            has_changed_files: in_load.any(|it| !is_at_start(*it)),
             visits: chosen.into_iter().take(SITES_MAX).filter_map(visit).collect(),
             crashed: crashes(faults).filter_map(last_before).collect(),
         }
@@ -236,15 +249,20 @@ impl Sites {
         (self.known.values().filter(|it| it.crashes > 0).count(), self.known.len())
     }
 
-    /// Whether a node has ever renamed a file during a load, or synced one that it seldom syncs.
+    /// Whether a run can be repeated up to a site that has had no crash.
+    pub(super) fn has_untried(&self) -> bool {
+        self.known.values().any(|it| it.visit.is_some() && it.crashes.max(it.tries) == 0)
+    }
+
+    /// Whether a running node has ever renamed a file, or synced one that it seldom syncs.
     pub(super) const fn has_changed_files(&self) -> bool {
         self.has_changed_files
     }
 
     pub(super) fn learn(&mut self, candidate: &Candidate, cost: u32, seen: SeenSites) {
         let number = self.runs.last_key_value().map_or(0, |(last, _)| last + 1);
+        self.has_changed_files |= seen.has_changed_files;
         for (id, visit) in seen.visits {
-            self.has_changed_files |= visit.changes_files;
             if self.known.len() >= SITES_MAX && !self.known.contains_key(&id) {
                 continue;
             }

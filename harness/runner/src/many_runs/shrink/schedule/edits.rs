@@ -48,7 +48,10 @@ pub(super) fn aim_at_roles(plan: &mut RunPlan, failed: &FailedRun) {
         // Several faults may name one follower, or take turns.
         let is_meant = matches!(targets, Targets::Turn(_) | Targets::Links(_))
             || targets.are_named() && hit.role != Some(Targets::Leader);
-        if hit.role.is_some() && !is_meant {
+        // Asking for roles takes longer than the moment between two calls.
+        let is_urgent =
+            fault.on.as_ref().is_some_and(|it| it.event.is_of_files() || *targets == Targets::All);
+        if hit.role.is_some() && !is_meant && !is_urgent {
             aim_as_recorded(fault, &topology, failed);
         }
     }
@@ -79,10 +82,13 @@ pub(super) fn keep_faults(
     while let Some(position) = plan.faults.iter().rposition(|it| !is_kept(it.id)) {
         let gone = plan.faults.remove(position);
         let start = actual_start(&gone, failed);
+        let took = failed.installed(gone.id).zip(failed.fault(gone.id));
+        let took = took.map(|(installed, (start, _))| installed.since(*start)).unwrap_or_default();
         for fault in &mut plan.faults {
             if let At::After { fault: earlier, delay } = fault.at
                 && earlier == gone.id
             {
+                let delay = took + delay;
                 fault.at = match start {
                     At::Time(at) => At::Time(at + delay),
                     At::After { fault, delay: first } => At::After { fault, delay: first + delay },
@@ -221,11 +227,10 @@ fn start_time(fault: &FaultSpec, failed: &FailedRun) -> Option<Nanos> {
 
 /// Start that a fault had, after the same fault as in the plan. The planned one if it had none.
 fn actual_start(fault: &FaultSpec, failed: &FailedRun) -> At {
-    let start = |id| failed.fault(id).map(|(start, _)| *start);
-    match (fault.at, start(fault.id)) {
+    match (fault.at, failed.fault(fault.id).map(|(start, _)| *start)) {
         (planned, None) => planned,
         (At::After { fault, .. }, Some(at)) => {
-            At::After { fault, delay: at.since(start(fault).unwrap_or(at)) }
+            At::After { fault, delay: at.since(failed.installed(fault).unwrap_or(at)) }
         }
         (_, Some(at)) => At::Time(at),
     }

@@ -4,12 +4,13 @@
 //! When a candidate is accepted, the runs of other steps go on. Those steps that fail too are then
 //! tried together, which removes several faults in the time of two runs.
 
-use tribunal_history::{FaultId, RunPlan};
+use tribunal_history::RunPlan;
 
 use super::evidence::ExpectedRate;
 use super::first_candidates;
 use super::steps::{self, ScheduleStep};
 use super::tries::{Outcome, Purpose, Tries, Try};
+use crate::many_runs::shrink::needs::Needed;
 use crate::many_runs::shrink::numbering::{numbers_in, renumbered};
 use crate::many_runs::shrink::oracle::{Count, FailedRun, Oracle, Stopped};
 
@@ -28,8 +29,7 @@ pub(in crate::many_runs::shrink) struct Smallest {
     pub candidate: RunPlan,
     /// Runs of the candidate after it was chosen. Those that chose it would overstate its rate.
     pub fresh: Count,
-    /// Faults whose removal has lost the failure.
-    pub needed: Vec<FaultId>,
+    pub needed: Needed,
     /// Whether every step was tried.
     pub is_complete: bool,
 }
@@ -59,7 +59,8 @@ pub(in crate::many_runs::shrink) fn shrink_live(
         false => (plan.clone(), Count::default()),
     };
     let is_needed = |id| rejected.iter().any(|step| step.removes_only(id, &plan));
-    let needed = numbers_in(&candidate, &plan, is_needed);
+    let has_crash_model = rejected.contains(&ScheduleStep::UsualCrashModel);
+    let needed = Needed { faults: numbers_in(&candidate, &plan, is_needed), has_crash_model };
     Some(Smallest { candidate, fresh, needed, is_complete: search.open.is_empty() })
 }
 
@@ -210,7 +211,12 @@ impl LiveSearch<'_> {
     fn accept(&mut self, origin: Purpose, plan: RunPlan, failed: FailedRun) {
         let before = self.accepted.last();
         let is_removal = before.is_some_and(|it| plan.faults.len() < it.plan.faults.len());
-        let is_renewed = |step: &ScheduleStep| is_removal && step.removes_idle_time();
+        let is_freed = before.is_some_and(
+            |it| matches!(&origin, Purpose::Step(taken) if taken.drops_a_caused_event(&it.plan)),
+        );
+        let is_renewed = |step: &ScheduleStep| {
+            is_removal && step.removes_idle_time() || is_freed && step.is_removal()
+        };
         let mut rejected = before.map(|it| it.rejected.clone()).unwrap_or_default();
         rejected.retain(|step| !is_renewed(step));
         let is_taken = |step: &ScheduleStep| match &origin {

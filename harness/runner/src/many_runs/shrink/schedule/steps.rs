@@ -1,6 +1,6 @@
 //! Steps that make a schedule or its load smaller.
 
-use tribunal_history::{FaultId, Nanos, RunPlan};
+use tribunal_history::{Action, FaultId, Nanos, RunPlan};
 
 use super::edits::{self, GAP, rounded_up};
 use super::suspects::nearest_first;
@@ -105,6 +105,21 @@ impl ScheduleStep {
     /// Whether the step deserves another try after a removal, which leaves new idle time.
     pub(super) const fn removes_idle_time(&self) -> bool {
         matches!(self, ScheduleStep::EarlierEnd | ScheduleStep::ClosedGaps)
+    }
+
+    /// Whether the step ends the wait for an event that another fault may have caused. Earlier runs
+    /// then no longer show that the other fault is needed.
+    pub(super) fn drops_a_caused_event(&self, before: &RunPlan) -> bool {
+        let fault = |id: &FaultId| before.faults.iter().find(|it| it.id == *id);
+        let event = match self {
+            ScheduleStep::WithoutOn(id) => fault(id).and_then(|it| it.on.as_ref()),
+            ScheduleStep::WithoutUntil(id) => fault(id).and_then(|it| it.until.as_ref()),
+            ScheduleStep::Together(steps) => {
+                return steps.iter().any(|it| it.drops_a_caused_event(before));
+            }
+            _ => None,
+        };
+        event.is_some_and(|it| it.event != Action::Answers)
     }
 
     /// Whether the step removes this fault of a plan, and no other.

@@ -268,7 +268,7 @@ fn a_certain_failure_keeps_only_what_it_needs() {
         100 * u64::from(has(it, 2) && has(it, 7) && it.settings.concurrency > 1)
     });
     let Smallest { candidate, fresh, is_complete, needed } = &all[0];
-    assert_eq!((ids(candidate), &needed[..]), (vec![2, 7], &[FaultId(1), FaultId(2)][..]));
+    assert_eq!((ids(candidate), &needed.faults[..]), (vec![2, 7], &[FaultId(1), FaultId(2)][..]));
     let plan = &candidate.settings;
     assert!(candidate.faults.iter().all(|it| it.lasts <= Some(seconds(5))), "{candidate:?}");
     assert!(plan.time_limit <= seconds(15), "{plan:?}");

@@ -5,9 +5,11 @@
 
 use std::collections::VecDeque;
 
-use tribunal_history::{FaultId, RunPlan, Seed};
+use tribunal_history::{RunPlan, Seed};
 
+use super::steps::ScheduleStep;
 use super::world_steps::{self, WorldStep, for_any_timing, with_seed};
+use crate::many_runs::shrink::needs::Needed;
 use crate::many_runs::shrink::numbering::{numbers_in, renumbered};
 use crate::many_runs::shrink::oracle::{Count, FailedRun, Oracle, Stopped};
 use crate::one_run::plan::fix_faults;
@@ -42,8 +44,7 @@ pub(in crate::many_runs::shrink) struct Smallest {
     pub around: Around,
     /// Runs of that plan with new seeds, after it was chosen.
     pub fresh: Count,
-    /// Faults without which the plan has passed several times.
-    pub needed: Vec<FaultId>,
+    pub needed: Needed,
     /// Whether every step was tried.
     pub is_complete: bool,
 }
@@ -82,7 +83,11 @@ pub(in crate::many_runs::shrink) fn shrink_in_worlds(
     is_complete &= search.take(world_steps::last_steps, STEPS_SHARE);
     let numbered = search.best.0.clone();
     search.renumber();
-    let needed = numbers_in(&search.best.0, &numbered, |id| search.is_needed(id, &numbered));
+    let is_needed = |id| search.has_passed(&|step| step.removes_only(id, &numbered));
+    let needed = Needed {
+        faults: numbers_in(&search.best.0, &numbered, is_needed),
+        has_crash_model: search.has_passed(&|step| *step == ScheduleStep::UsualCrashModel),
+    };
     let around = search.most_failing([&with_its_load, &first]);
     let fresh = search.count(&around.plan, (MEASURED_FAILURES, MEASURED_MAX), 1.0);
     let candidate = Some(search.best.0).filter(|it| *it != first.0);
@@ -114,7 +119,10 @@ impl WorldSearch<'_> {
                 return rest.is_empty();
             };
             let is_removal = smaller.0.faults.len() < plan.faults.len();
+            let is_freed =
+                matches!(taken, WorldStep::Schedule(it) if it.drops_a_caused_event(plan));
             self.passed.retain(|step| match step {
+                WorldStep::Schedule(it) if is_freed && it.is_removal() => false,
                 WorldStep::Schedule(it) if is_removal && it.removes_idle_time() => false,
                 _ => step != taken && !step.follows_the_failure(),
             });
@@ -147,12 +155,10 @@ impl WorldSearch<'_> {
         tries
     }
 
-    fn is_needed(&self, id: FaultId, plan: &RunPlan) -> bool {
-        let removes_it = |step: &&WorldStep| match step {
-            WorldStep::Schedule(step) => step.removes_only(id, plan),
-            _ => false,
-        };
-        self.passed.iter().filter(removes_it).count() as u64 >= TRIES
+    /// Whether such a step has lost the failure several times.
+    fn has_passed(&self, is_meant: &dyn Fn(&ScheduleStep) -> bool) -> bool {
+        let is_meant = |step: &&WorldStep| matches!(step, WorldStep::Schedule(it) if is_meant(it));
+        self.passed.iter().filter(is_meant).count() as u64 >= TRIES
     }
 
     fn renumber(&mut self) {

@@ -11,7 +11,9 @@ use tribunal_history::{ExitText, Finding, LogMatch, Nanos, NodeEvent, NodeId, No
 
 use super::crash_report::{CrashReport, is_common};
 use super::{JudgedRun, Violation};
-use crate::released::exit_text::{has_reason, is_abort, is_sudden, status_and_line};
+use crate::released::exit_text::{
+    has_reason, is_abort, is_sudden, status_and_line, without_readiness,
+};
 
 /// Longest time between a line about a crash and the exit, in either order: a line may arrive after
 /// the news of the exit.
@@ -162,7 +164,7 @@ impl Exit<'_> {
             Some(stream) => (stream.report, stream.ended),
             None => (CrashReport::of(self.text.last_lines.lines()), None),
         };
-        let status = self.text.status;
+        let status = without_readiness(self.text.status);
         // A line from before a segmentation fault is about something else.
         let reason = report.last_line().filter(|_| !is_sudden(status) && !report.ends_routinely());
         let words = report.message().or_else(|| reason.map(|line| format!("{status}: {line}")));

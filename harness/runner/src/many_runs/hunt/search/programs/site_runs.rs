@@ -30,6 +30,9 @@ impl Search {
         (can_crash && made >= FIRST && made % PERIOD == FIRST % PERIOD).then_some(())?;
         // Most bugs of recovery lie where files are replaced.
         let prefers_files = !(made / PERIOD).is_multiple_of(4);
+        // A second crash at a site finds less than a first.
+        let may_repeat = (made / PERIOD).is_multiple_of(3);
+        (may_repeat || self.memory.sites.has_untried()).then_some(())?;
         let (candidate, visit) = self.memory.sites.take(prefers_files)?;
         Some(Box::new(SiteTurn(candidate, visit)))
     }

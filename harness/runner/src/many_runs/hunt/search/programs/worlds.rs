@@ -36,6 +36,8 @@ const fn load(name: &'static str, style: Style, operations: u64, paces: u64, sha
     Load { name, style, operations, paces, share }
 }
 
+/// This load also takes the place of maintenance in a system without commands.
+const STORMS: Load = load(STORM_LOAD, STORM, 250, 60, 8);
 /// The first runs have these loads in turn. Those that need known events come last.
 const LOADS: [Load; 10] = [
     load("failovers", FAILOVERS, 400, 10, 2),
@@ -46,7 +48,7 @@ const LOADS: [Load; 10] = [
     load("fitted", FITTED, 300, 0, 1),
     load("maintenance", MAINTENANCE, 250, 8, 10),
     load("absence", ABSENCES, 200, 10, 10),
-    load(STORM_LOAD, STORM, 250, 60, 8),
+    STORMS,
     load("lags", LAGS, 400, 15, 7),
 ];
 /// Number of first runs with the usual workload.
@@ -74,15 +76,22 @@ pub(super) fn draw(
 ) -> Result<Candidate, Failure> {
     let (round, yields) = (number as usize / LOADS.len(), &search.memory.yields);
     if round > 0
-        && random.chance(1, 8)
+        && random.chance(1, 16)
         && let Some(varied) = search.vary(0, random)?
     {
         return Ok(varied);
     }
-    let weight = |it: &Load| it.share * yields.speed(LOAD, it.name) * yields.judged(LOAD, it.name);
-    let drawn = weighted(random, &LOADS.each_ref().map(weight)).filter(|_| round > 0);
+    let has_commands = search.menu.offers(&search.usual, |it| it.is_command);
+    let loads = LOADS.each_ref().map(|it| match it.style.faults {
+        Faults::Maintenance if !has_commands => (&STORMS, it.share),
+        _ => (it, it.share),
+    });
+    let weight = |(it, share): (&Load, u64)| {
+        share * yields.speed(LOAD, it.name) * yields.judged(LOAD, it.name)
+    };
+    let drawn = weighted(random, &loads.map(weight)).filter(|_| round > 0);
     let row = drawn.unwrap_or(number as usize % LOADS.len());
-    let (load, times) = (&LOADS[row], search.memory.times.typical(search.usual.fitting.times));
+    let (load, times) = (loads[row].0, search.memory.times.typical(search.usual.fitting.times));
     let mut drawn: Vec<_> =
         (0..SETTINGS_DRAWN).map(|_| settings(search, &load.style, round, &times, random)).collect();
     let weights: Vec<u64> = drawn.iter().map(|it| yields.weight(it)).collect();

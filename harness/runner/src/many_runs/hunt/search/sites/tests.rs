@@ -59,6 +59,15 @@ fn each_wait_ends_at_the_event_of_its_site() {
 }
 
 #[test]
+fn a_sync_can_also_be_awaited_at_its_call() {
+    let calls = [(100, "log"), (200, "log"), (201, "other")];
+    let mut events = Vec::from(calls.map(|(time, file)| (time, Action::BeforeSync, file)));
+    events.push((205, Action::Syncs, "log"));
+    let Visit { call, .. } = seen(&events, &[]).visits.pop_first().unwrap().1;
+    assert_eq!(call, Some((ms(105), Trigger::new(Action::BeforeSync, "log"))));
+}
+
+#[test]
 fn each_site_has_one_turn_and_the_rarest_come_first() {
     let (mut sites, mut usual) = (Sites::default(), events());
     usual.retain(|it| it.2 == "log");
@@ -87,6 +96,16 @@ fn changes_of_files_can_come_before_other_rare_sites() {
 }
 
 #[test]
+fn the_syncs_of_a_start_are_no_sign_of_a_snapshot() {
+    for (ready, has_changed) in [(5_005, true), (5_020, false)] {
+        let mut events = events();
+        events.push((ready, Action::Starts, ""));
+        events.sort_by_key(|it| it.0);
+        assert_eq!(seen(&events, &[kill_at(5_001)]).has_changed_files, has_changed);
+    }
+}
+
+#[test]
 fn a_site_is_reached_by_the_cheapest_run_that_passed_it() {
     let mut sites = Sites::default();
     for (seed, cost) in [(1, 30), (2, 10), (3, 20)] {
@@ -109,7 +128,7 @@ fn the_numbers_of_sites_and_of_runs_are_bounded() {
     let (mut sites, visit) = (Sites::default(), seen(&events(), &[]).visits.pop_first().unwrap().1);
     for run_number in 0..300 {
         let visits = (0..10).map(|it| (10 * run_number + it, visit.clone())).collect();
-        sites.learn(&run(run_number), 10, SeenSites { visits, crashed: Vec::new() });
+        sites.learn(&run(run_number), 10, SeenSites { visits, ..SeenSites::default() });
     }
     assert_eq!(sites.known.len(), SITES_MAX);
     assert!(sites.runs.len() <= RUNS_MAX);

@@ -3,7 +3,7 @@
 use tribunal_history::{HeldCall, Hold, HoldSide};
 
 use super::super::world_search::Smallest;
-use super::super::world_steps::WorldStep;
+use super::super::world_steps::{WorldStep, for_any_timing};
 use super::*;
 use crate::one_run::plan::CRASH_MODEL;
 use crate::one_run::plan::regression_file::digest_of;
@@ -85,6 +85,27 @@ fn further_tries_branch_where_the_plan_changes() {
 }
 
 #[test]
+fn a_fault_at_a_call_does_not_wait_for_roles_in_other_runs() {
+    let mut plan = timed(1);
+    plan.faults[0].on = Some(Trigger::new(Action::BeforeSync, ""));
+    let aimed = for_any_timing(&plan, &run_of(&plan)).faults;
+    assert_eq!([&aimed[0].targets, &aimed[1].targets], [&Targets::One, &Targets::Leader]);
+}
+
+#[test]
+fn a_fault_that_only_caused_an_event_goes_with_the_wait() {
+    let mut plan = timed(1);
+    plan.faults[6].on = Some(Trigger::new(Action::Starts, ""));
+    let percent: Percent = |plan, _| {
+        let fault = |id| plan.faults.iter().find(|it| first_id(it) == id);
+        100 * u64::from(fault(7).is_some_and(|it| it.on.is_none() || fault(6).is_some()))
+    };
+    let mut oracle = Fake { budget: seconds(100_000), ..Fake::new(0, 1, percent) };
+    let smallest = shrink_in_worlds(&mut oracle, &plan, &run_of(&plan));
+    assert_eq!(ids(&smallest.candidate.unwrap()), [7]);
+}
+
+#[test]
 fn a_search_without_failures_ends_with_its_time() {
     let mut oracle = Fake::new(0, 2, |_, _| 0);
     let smallest = shrink_in_worlds(&mut oracle, &timed(1), &run_of(&timed(1)));
@@ -95,10 +116,10 @@ fn a_search_without_failures_ends_with_its_time() {
 #[test]
 fn only_a_fault_whose_removal_passed_counts_as_needed() {
     let percent: Percent = |plan, _| 100 * u64::from(has_held_fault(plan));
-    assert_eq!(shrink(1, 2, percent).needed, [FaultId(1)]);
+    assert_eq!(shrink(1, 2, percent).needed.faults, [FaultId(1)]);
     let mut oracle = Fake { budget: seconds(200), ..Fake::new(0, 1, percent) };
     let hurried = shrink_in_worlds(&mut oracle, &timed(1), &run_of(&timed(1)));
-    assert!(!hurried.is_complete && hurried.needed.is_empty());
+    assert!(!hurried.is_complete && hurried.needed.faults.is_empty());
 }
 
 #[test]
@@ -109,7 +130,11 @@ fn the_crash_model_stays_only_if_the_failure_needs_it() {
     plan.settings.options.insert(CRASH_MODEL.into(), "names".into());
     for (percent, stays) in [(always, false), (with_model, true)] {
         let mut oracle = Fake { budget: seconds(100_000), ..Fake::new(0, 1, percent) };
-        let smallest = shrink_in_worlds(&mut oracle, &plan, &run_of(&plan)).candidate.unwrap();
-        assert_eq!(smallest.settings.options.contains_key(CRASH_MODEL), stays);
+        let Smallest { candidate, needed, .. } =
+            shrink_in_worlds(&mut oracle, &plan, &run_of(&plan));
+        assert_eq!(candidate.unwrap().settings.options.contains_key(CRASH_MODEL), stays);
+        assert_eq!(needed.has_crash_model, stays);
     }
+    let mut oracle = Fake { budget: seconds(200), ..Fake::new(0, 1, with_model) };
+    assert!(!shrink_in_worlds(&mut oracle, &plan, &run_of(&plan)).needed.has_crash_model);
 }

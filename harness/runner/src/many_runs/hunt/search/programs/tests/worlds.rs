@@ -1,13 +1,18 @@
+use std::collections::BTreeSet;
+
 use tribunal_engine::Timeline;
 use tribunal_history::{
-    Action, At, FaultFamily, FaultSpec, Hold, Nanos, NodeId, Observation, Seed, Targets,
+    Action, At, FaultFamily, FaultSpec, Hold, Nanos, NodeId, Observation, PlannedKind, Seed,
+    Targets,
 };
 
 use super::super::workload_in_turn;
 use super::{faults, folder, runs, search};
-use crate::many_runs::hunt::search::Reach;
+use crate::many_runs::hunt::search::candidate::LOAD;
+use crate::many_runs::hunt::search::memory::KnownEvent;
 use crate::many_runs::hunt::search::reach::{Point, WorldReach};
 use crate::many_runs::hunt::search::sites::SeenSites;
+use crate::many_runs::hunt::search::{Reach, Search};
 use crate::one_run::plan::{CRASH_MODEL, PreparedTest};
 use crate::one_run::settings::Settings;
 
@@ -27,6 +32,17 @@ fn holds_are_long_only_where_pauses_change_no_claim() {
     assert!(longest(&named).max(longest(&leased)) <= Hold::BRIEF_MAX);
     let convergent = Settings { workload: Some("g-set".into()), ..in_world("etcd-lock") };
     assert!(longest(&convergent) <= Hold::BRIEF_MAX);
+}
+
+#[test]
+fn the_holds_of_one_second_are_too_short_to_excuse_a_crash() {
+    let (runs, second) = (runs(&search(&in_world("etcd")), 60), Nanos::from_secs(1));
+    for holds in runs.iter().map(|run| &run.test().timing.holds) {
+        for first in holds {
+            let near = holds.iter().filter(|it| (first.at..first.at + second).contains(&it.at));
+            assert!(Nanos(near.map(|it| it.duration.0).sum()) < second, "{holds:?}");
+        }
+    }
 }
 
 #[test]
@@ -76,14 +92,81 @@ fn about_half_of_the_runs_repeat_commands_beside_other_faults() {
 fn some_runs_with_small_thresholds_keep_a_node_away_for_long() {
     let runs = runs(&search(&in_world("etcd")), 100);
     let has_absence = |run: &&PreparedTest| {
-        let is_long = |it: &FaultSpec| it.lasts >= Some(Nanos(run.plan.time_limit.0 / 3));
+        let is_long = |it: &FaultSpec| it.lasts >= Some(Nanos::from_secs(6));
         let is_away = |it: &FaultSpec| ["partition", "kill"].contains(&it.name());
         let catch_up: u64 = run.plan.options["catch-up"].parse().unwrap();
         catch_up < 100 && run.faults().any(|it| is_away(&it) && is_long(&it))
     };
     assert!(runs.iter().filter(has_absence).count() >= 8);
-    let sizes: std::collections::BTreeSet<_> = runs.iter().map(|it| it.plan.nodes).collect();
+    let sizes: BTreeSet<_> = runs.iter().map(|it| it.plan.nodes).collect();
     assert_eq!(sizes, [1, 3, 5].into());
+}
+
+/// Runs with this kind of load.
+fn with_load(search: &Search, load: &str) -> Vec<PreparedTest> {
+    let all = (0..150).map(|number| search.propose(number).unwrap());
+    all.filter(|(it, _)| it.flags[LOAD] == load).map(|(_, test)| test).collect()
+}
+
+#[test]
+fn nodes_take_turns_at_absences_and_crash_at_their_return() {
+    let runs = with_load(&search(&in_world("etcd")), "absence");
+    let absent = |run: &PreparedTest| {
+        let long = run.faults().filter(|it| it.lasts >= Some(Nanos::from_secs(6)));
+        let named = long.filter(|it| matches!(it.at, At::Time(_)) && it.targets.are_named());
+        BTreeSet::from_iter(named.map(|it| format!("{:?}", it.targets))).len()
+    };
+    assert!(runs.iter().filter(|run| absent(run) >= 3).count() > runs.len() / 2);
+    for run in &runs {
+        assert!(run.faults().filter_map(|it| it.start()).all(|it| it < run.plan.time_limit));
+    }
+    let mut all = runs.iter().flat_map(PreparedTest::faults);
+    assert!(all.any(|it| it.on.as_ref().is_some_and(|on| on.event == Action::Renames)));
+}
+
+#[test]
+fn an_absence_keeps_a_given_time_limit() {
+    let given = Settings { time_limit: Some("20s".into()), ..in_world("etcd") };
+    for run in with_load(&search(&given), "absence") {
+        assert_eq!(run.plan.time_limit, Nanos::from_secs(20));
+        assert!(run.faults().filter_map(|it| it.start()).all(|it| it < run.plan.time_limit));
+    }
+}
+
+#[test]
+fn messages_lag_by_seconds_only_where_no_promise_is_about_time() {
+    let longest = |given: &Settings| {
+        let runs = with_load(&search(given), "lags");
+        let delays = faults(&runs).filter_map(|it| match it.kind {
+            PlannedKind::Packet { direction: Some(_), fault } => Some(fault.delay),
+            _ => None,
+        });
+        delays.max().unwrap_or_default()
+    };
+    assert!((Nanos::from_secs(2)..=Nanos::from_secs(5)).contains(&longest(&in_world("etcd"))));
+    let convergent = Settings { workload: Some("g-set".into()), ..in_world("etcd-lock") };
+    assert!(longest(&convergent) < Nanos::from_secs(1));
+}
+
+#[test]
+fn a_storage_run_kills_before_a_sync_of_the_log_then_cuts() {
+    let mut search = search(&in_world("etcd"));
+    let event = |(shape, times): (&str, u64)| KnownEvent {
+        action: Action::Syncs,
+        shape: shape.into(),
+        runs: 1,
+        times,
+        variants: 1,
+    };
+    let events = [("log", 500), ("snapshot", 2)].map(event).into();
+    search.learn(search.propose(0).unwrap().0, Reach { events, ..Reach::default() });
+    let run = search.propose_storage(0, search.storage_turn(11).unwrap()).unwrap().1;
+    let first = run.faults().take(2).map(|it| {
+        let on = it.on.clone().unwrap();
+        (it.family(), on.event, on.what)
+    });
+    let kill = (FaultFamily::Kill, Action::BeforeSync, "log".into());
+    assert_eq!(Vec::from_iter(first), [kill, (FaultFamily::Power, Action::Starts, String::new())]);
 }
 
 #[test]
@@ -129,7 +212,7 @@ fn a_site_run_repeats_its_run_and_crashes_the_node_at_the_site() {
         assert!(crash.is_some_and(|it| ["kill", "power"].contains(&it.name())));
         assert!(child.plan.time_limit > time && child.test().timing.branches.is_empty());
     }
-    assert!(search.site_turn(12).is_none());
+    assert!(search.site_turn(13).is_none());
     assert_eq!(
         search.advice(),
         ["0 of 1 sites (syncs, renames, sends and log lines) have had a crash"]
@@ -140,6 +223,13 @@ fn a_site_run_repeats_its_run_and_crashes_the_node_at_the_site() {
 fn the_advice_names_what_a_folder_lacks() {
     let advice = search(&in_world("seats")).advice();
     assert!(advice[0].starts_with("no maintenance") && advice[1].starts_with("no threshold"));
+    let unclaimed = tempfile::tempdir().unwrap();
+    let text = include_str!("../../../../../../../../systems/etcd/system.toml");
+    let text = text.replace(r#", "compact", "defragment"]"#, "]");
+    std::fs::write(unclaimed.path().join("system.toml"), text).unwrap();
+    let system = Some(unclaimed.path().display().to_string());
+    let advice = search(&Settings { system, ..in_world("etcd") }).advice();
+    assert_eq!(advice, ["no maintenance is claimed; add 'compact' to a claim's faults"]);
     let mut search = search(&in_world("etcd"));
     assert!(search.advice().is_empty());
     search.memory.runs_with_disks = 10;
