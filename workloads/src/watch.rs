@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
+use tribunal_history::{ErrorClass, Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::{Generator, GeneratorOptions};
 
@@ -10,12 +10,12 @@ use crate::{Generator, GeneratorOptions};
 const REWIND_SHARE: u64 = 25;
 /// Largest number of revisions by which a poll goes back.
 const REWIND_MAX: u64 = 30;
-/// One in this many clients spends much of its time waiting for a revision that never comes.
-const WAITING_SHARE: u32 = 5;
-/// That revision.
+/// A revision that never comes.
 const FAR_REVISION: i64 = 1_000_000_000;
-/// One in this many of its operations ends or begins such a wait.
-const WAIT_SHARE: u64 = 100;
+/// One in this many polls ends a wait for it.
+const END_SHARE: u64 = 50;
+/// One in this many operations begins a wait, if its client [often waits](Waits::Often).
+const BEGIN_SHARE: u64 = 100;
 
 /// Generator of the operations of the model `watch`. A client polls from the revision after its
 /// last event, so it resumes its watch after every fault.
@@ -35,13 +35,28 @@ impl Watchers {
     pub(crate) fn new(options: &GeneratorOptions) -> Watchers {
         let threads = (0..options.concurrency).map(|thread| (options.random_of(thread), 1));
         let keys = options.active_keys().into();
-        let waiting = (0..options.concurrency).filter(|thread| may_wait(*thread)).collect();
+        let waiting = (0..options.concurrency).filter(|it| waits(*it) == Waits::Often).collect();
         Watchers { keys, threads: threads.collect(), waiting, last_value: 0, newest: 0 }
     }
 }
 
-const fn may_wait(thread: u32) -> bool {
-    thread % WAITING_SHARE == WAITING_SHARE - 1
+/// When a client waits for [`FAR_REVISION`].
+#[derive(PartialEq)]
+enum Waits {
+    /// It keeps the store changing.
+    Never,
+    /// Its node may be cut off. That node takes no writes anyway, and will have to catch up.
+    AfterTimeout,
+    /// After a timeout, and also without one.
+    Often,
+}
+
+const fn waits(thread: u32) -> Waits {
+    match thread % 5 {
+        0 | 1 => Waits::Never,
+        2 | 3 => Waits::AfterTimeout,
+        _ => Waits::Often,
+    }
 }
 
 fn of_store(function: Function, argument: Value) -> Operation {
@@ -66,11 +81,14 @@ fn next_revision(result: &Value) -> Option<i64> {
 impl Generator for Watchers {
     fn next(&mut self, thread: u32, _node: NodeId) -> Option<Operation> {
         let (random, from) = self.threads.get_mut(thread as usize)?;
-        if may_wait(thread) && random.chance(1, WAIT_SHARE) && !self.waiting.remove(&thread) {
-            self.waiting.insert(thread);
-        }
         if self.waiting.contains(&thread) {
+            if random.chance(1, END_SHARE) {
+                self.waiting.remove(&thread);
+            }
             return Some(of_store(Function::Poll, Value::Int(FAR_REVISION)));
+        }
+        if waits(thread) == Waits::Often && random.chance(1, BEGIN_SHARE) {
+            self.waiting.insert(thread);
         }
         let key = random.below(self.keys) as i64;
         Some(match random.below(20) {
@@ -99,6 +117,9 @@ impl Generator for Watchers {
     }
 
     fn completed(&mut self, thread: u32, operation: &Operation, outcome: &Outcome) {
+        if *outcome == Outcome::Info(ErrorClass::Timeout) && waits(thread) != Waits::Never {
+            self.waiting.insert(thread);
+        }
         let Outcome::Ok(result) = outcome else { return };
         match (operation.function, result.as_pair(), self.threads.get_mut(thread as usize)) {
             (Function::Poll, ..) if operation.value == Value::Int(FAR_REVISION) => {}

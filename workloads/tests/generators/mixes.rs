@@ -421,6 +421,23 @@ fn a_correct_object_is_valid_and_a_forgetful_one_invalid() {
 }
 
 #[test]
+fn some_watchers_wait_for_a_far_revision_after_a_timeout() {
+    let waiting = |outcome: Outcome| {
+        let mut generator = (find("watch").unwrap().generator)(&GeneratorOptions::new(Seed(1), 4));
+        let far = Operation::new(Function::Poll, Value::Nil, Value::Int(1_000_000_000));
+        [0, 1, 2, 3].map(|thread| {
+            generator.completed(thread, &Operation::new(Function::Put, 0, Value::Int(1)), &outcome);
+            let later = std::iter::from_fn(|| generator.next(thread, NodeId(1)));
+            let polls = later.take(1_000).take_while(|it| *it == far).count();
+            assert!(polls < 1_000, "the wait ends");
+            polls > 0
+        })
+    };
+    assert_eq!(waiting(Outcome::Info(ErrorClass::Timeout)), [false, false, true, true]);
+    assert_eq!(waiting(Outcome::Info(ErrorClass::ConnectionLost)), [false; 4]);
+}
+
+#[test]
 fn a_watcher_resumes_and_the_last_poll_reaches_every_change() {
     let mut generator = (find("watch").unwrap().generator)(&GeneratorOptions::new(Seed(1), 1));
     let poll = |from| Operation::new(Function::Poll, Value::Nil, Value::Int(from));
