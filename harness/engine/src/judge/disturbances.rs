@@ -1,6 +1,6 @@
 //! Things that happened to the nodes although no fault asked for them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::{Check, FaultFamily, FaultId, FaultRecord, Nanos, NodeId};
@@ -41,7 +41,7 @@ pub struct Disturbances {
     pub(super) has_holds: bool,
     /// These stalls, each with its node. Files of release 0.1.3 lack them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) slowed_threads: Vec<(Option<NodeId>, Stall)>,
+    pub(super) holds: Vec<(Option<NodeId>, Stall)>,
     /// Wipes that a node has overcome, each with the time at which the node served again.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) served_again: Vec<(FaultId, NodeId, Nanos)>,
@@ -59,7 +59,7 @@ impl Disturbances {
         self.has_holds |= !holds.is_empty();
         for &(node, began, longest) in holds {
             self.stalls.push(Stall { began, longest });
-            self.slowed_threads.push((node, Stall { began, longest }));
+            self.holds.push((node, Stall { began, longest }));
         }
         self.stalls.sort_by_key(|it| it.began);
     }
@@ -117,17 +117,25 @@ impl Disturbances {
         if self.has_holds {
             all.extend(first_stall.map(|from| Excuse::lasting(Hold, from, OF_BRIEF_HOLDS)));
             let of_giving_up = [ViolationClass::OF_HANGS, &[Crash]].concat();
-            let mut nodes = BTreeSet::new();
-            for stuck in self.stalls.iter().filter(|hold| hold.longest >= STUCK_MIN) {
-                // A watchdog sees only the threads of its own node.
-                let own = self.slowed_threads.iter().filter(|it| it.1 == *stuck).map(|it| it.0);
-                let own = Some(Vec::from_iter(own)).filter(|it| !it.is_empty());
-                for node in own.unwrap_or(vec![None]).into_iter().filter(|it| nodes.insert(*it)) {
-                    all.push(Excuse { node, ..Excuse::lasting(Hold, stuck.began, &of_giving_up) });
-                }
+            for (node, from) in self.stuck_nodes() {
+                all.push(Excuse { node, ..Excuse::lasting(Hold, from, &of_giving_up) });
             }
         }
         all
+    }
+
+    /// Nodes that may have taken a held thread for stuck, each with the first such hold. A watchdog
+    /// sees only the threads of its own node. `None` stands for an unknown node.
+    pub(super) fn stuck_nodes(&self) -> BTreeMap<Option<NodeId>, Nanos> {
+        let mut nodes = BTreeMap::new();
+        for stuck in self.stalls.iter().filter(|hold| hold.longest >= STUCK_MIN) {
+            let own = self.holds.iter().filter(|it| it.1 == *stuck).map(|it| it.0);
+            for node in Some(Vec::from_iter(own)).filter(|it| !it.is_empty()).unwrap_or(vec![None])
+            {
+                nodes.entry(node).or_insert(stuck.began);
+            }
+        }
+        nodes
     }
 
     /// Time of the first disturbance of each kind.

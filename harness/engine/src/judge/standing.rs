@@ -124,7 +124,9 @@ impl Excuses<'_> {
         if follows(ExcuseCause::Gap) {
             return Standing::Doubted(Doubt::Gap);
         }
-        if follows(ExcuseCause::Hold) {
+        // A change stays on its way only if a held node hangs or gives up, and that would show.
+        let is_loss = promise == Some(Promise::NothingLost);
+        if follows(ExcuseCause::Hold) && !(is_loss && self.held_nodes_serve()) {
             return Standing::Doubted(Doubt::Stall);
         }
         if follows(ExcuseCause::HungClient) {
@@ -145,6 +147,21 @@ impl Excuses<'_> {
             true => Standing::Doubted(Doubt::Stall),
             false => Standing::Proven,
         }
+    }
+
+    /// Whether no node has crashed, and each node with a long hold has answered a final read.
+    fn held_nodes_serve(&self) -> bool {
+        let Record { history, node_events, log_matches, .. } = self.record;
+        let (Some(final_reads), calls) = (self.circumstances.final_reads, history.calls()) else {
+            return false;
+        };
+        let serves = |node| {
+            let mut last = calls.iter().filter(|it| it.invoked_at >= final_reads);
+            last.any(|it| it.node == Some(node) && it.result().is_some())
+        };
+        let has_crash = node_events.iter().any(|it| unasked_exit(it).is_some());
+        let stuck = self.circumstances.disturbances.stuck_nodes();
+        !has_crash && log_matches.is_empty() && stuck.keys().all(|node| node.is_some_and(serves))
     }
 
     /// Incidents that a violation may stand for. Only crashes have a node, and only they and

@@ -1,6 +1,6 @@
 //! Violations behind excused ones: on other keys, of other classes, and before a disturbance.
 
-use tribunal_history::Seed;
+use tribunal_history::{NodeEvent, NodeId, NodeState, Seed};
 
 use super::claims::level;
 use super::earlier::{obligations, record};
@@ -206,6 +206,28 @@ fn stalls_and_wrong_clocks_excuse_no_invented_value() {
     assert!(is_proven(Doubt::Stall, &[], &calls) && is_proven(Doubt::Gap, &[], &calls));
     assert!(!is_proven(Doubt::UncoveredFault, &[], &calls));
     assert!(is_proven(Doubt::HungClient, &[], &format!("write 1 5 | {STALE}")));
+}
+
+#[test]
+fn a_long_hold_excuses_no_loss_if_its_node_serves_in_the_end() {
+    let is_proven = |final_reads: &str, exits: &[NodeEvent]| {
+        let mut record = record(&format!("add 0 1; add@2 0 2 | {final_reads}"));
+        record.node_events.extend_from_slice(exits);
+        let final_reads = record.faults.remove(0).begun;
+        let mut circumstances = Circumstances { final_reads, ..Circumstances::default() };
+        let hold = (Some(NodeId(2)), Nanos::ZERO, Nanos::from_secs(2));
+        circumstances.disturbances.note_holds(&[hold]);
+        let claim = Claim { rungs: vec![level("nothing-lost", &[FaultFamily::Pause], &[])] };
+        let obligations = obligations("set", &claim, &record);
+        let sorted = obligations.check_run(&record, &circumstances, &Budget::DEFAULT);
+        assert_ne!(sorted.has_proof, sorted.has_doubt(Doubt::Stall), "{sorted:?}");
+        sorted.has_proof
+    };
+    let (both, state) = ("read 0 [1]; read@2 0 [1]", NodeState::Down);
+    let (time, node, detail) = (Nanos::from_secs(1), NodeId(2), String::new());
+    assert!(is_proven(both, &[]));
+    assert!(!is_proven("read 0 [1]", &[]), "n2 may hang");
+    assert!(!is_proven(both, &[NodeEvent::State { time, node, state, asked: false, detail }]));
 }
 
 #[test]
