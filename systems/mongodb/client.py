@@ -10,7 +10,7 @@ import pymongo
 from pymongo import MongoClient, WriteConcern
 from pymongo.client_session import ClientSession
 from pymongo.collection import Collection
-from pymongo.errors import OperationFailure, PyMongoError
+from pymongo.errors import ConfigurationError, OperationFailure, PyMongoError
 from pymongo.read_concern import ReadConcern
 from tribunal_client import Client, Fail, Node, no_effect, serve, time_left
 
@@ -82,7 +82,13 @@ class Mongo(Client):
         with deadline():
             objects = self.objects()
             if f == "txn":
-                return self.transact(objects, value)
+                try:
+                    return self.transact(objects, value)
+                except Fail as error:
+                    # A connection from the time of a rollback refuses sessions as long as it lives.
+                    if isinstance(error.__cause__, ConfigurationError):
+                        drivers.pop(str(self.primary)).close()
+                    raise
             if f in ("read", "contains"):
                 with no_effect():
                     found = (objects.find_one({"_id": key}) or {}).get("value")

@@ -8,6 +8,7 @@ elected. So a read first publishes a marker, and accepts only an answer that cov
 
 import json
 import os
+import time
 from typing import Any
 
 from tribunal_client import Client, Fail, Node, Tcp, serve
@@ -16,12 +17,17 @@ Message = dict[str, Any]
 
 STREAM = "tribunal"
 MARKER = "marker"
-# JetStream keeps at most this many copies.
-COPIES_MAX = 5
+# Fewest nodes of this folder, and most copies that JetStream keeps.
+COPIES_MIN, COPIES_MAX = 3, 5
+NO_SUITABLE_PEERS = 10005
 
 
 class ServerError(Exception):
     """JetStream answered with an error, which does not always mean that nothing happened."""
+
+    def __init__(self, text: str, code: int | None = None) -> None:
+        super().__init__(text)
+        self.code = code
 
 
 class Sets(Client):
@@ -70,7 +76,7 @@ class Sets(Client):
                     raise Fail(data.decode().strip())
                 answer: Message = json.loads(data)
                 if "error" in answer:
-                    raise ServerError(json.dumps(answer["error"]))
+                    raise ServerError(json.dumps(answer["error"]), answer["error"].get("err_code"))
                 return answer
 
     def elements(self, key: Any) -> list[int]:
@@ -97,9 +103,17 @@ class Sets(Client):
             "retention": "limits",
             "storage": "file",
             "max_msgs_per_subject": self.markers_kept,
-            "num_replicas": min(COPIES_MAX, len(self.server["connect_urls"])),
+            "num_replicas": min(COPIES_MAX, max(COPIES_MIN, len(self.server["connect_urls"]))),
         }
-        self.request(f"$JS.API.STREAM.CREATE.{STREAM}", json.dumps(stream))
+        # A new leader may not have heard of all servers yet. The time limit of `setup` ends this.
+        while True:
+            try:
+                self.request(f"$JS.API.STREAM.CREATE.{STREAM}", json.dumps(stream))
+                return
+            except ServerError as error:
+                if error.code != NO_SUITABLE_PEERS:
+                    raise
+            time.sleep(0.2)
 
     def role(self) -> tuple[str, int]:
         """Whether the server leads the stream."""
