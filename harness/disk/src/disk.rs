@@ -46,9 +46,17 @@ impl Disk {
         lock(&self.server.control)
     }
 
-    /// Tells `listener` each sync that begins, and each sync and rename that succeeds, with its
-    /// path. It must not block.
+    /// Tells `listener` each sync and rename that succeeds, with its path. It must not block.
     pub fn listen(&self, listener: impl Fn(Action, &str) + Send + 'static) {
+        self.listen_to_all(move |action, path| {
+            if action != Action::BeforeSync {
+                listener(action, path);
+            }
+        });
+    }
+
+    /// As [`Disk::listen`], and also tells each sync that begins.
+    pub fn listen_to_all(&self, listener: impl Fn(Action, &str) + Send + 'static) {
         self.control().listener = Some(Box::new(listener));
     }
 

@@ -3,8 +3,11 @@
 use std::fs::{self, File};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::os::unix::net::{UnixListener, UnixStream};
+use std::sync::mpsc;
+use std::time::Duration;
 
 use tribunal_disk::DiskOptions;
+use tribunal_history::Action;
 
 use crate::rig::{Rig, errno, need, shell};
 
@@ -59,6 +62,19 @@ fn owners_modes_times_and_links_survive_a_restart() {
     let found = other("stat -c %u:%g:%a:%h . d d/f; stat -c %Y g; cat s").unwrap();
     assert_eq!(found, "7:0:700:3\n7:8:750:2\n7:8:400:2\n5\nx");
     assert!(other("echo y > g").unwrap_err().contains("denied"));
+}
+
+#[test]
+fn only_a_listener_to_all_is_told_that_a_sync_begins() {
+    let Some(rig) = Rig::new() else { return };
+    let (file, (sender, told)) = (File::create(rig.path("f")).unwrap(), mpsc::channel());
+    let listener = move |action, _: &str| sender.send(action).unwrap();
+    rig.disk.listen(listener.clone());
+    file.sync_all().unwrap();
+    rig.disk.listen_to_all(listener);
+    file.sync_all().unwrap();
+    let actions = [(); 3].map(|()| told.recv_timeout(Duration::from_secs(10)).unwrap());
+    assert_eq!(actions, [Action::Syncs, Action::BeforeSync, Action::Syncs]);
 }
 
 #[test]

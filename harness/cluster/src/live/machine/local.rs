@@ -152,7 +152,7 @@ impl MachinePlace for Arc<LocalMachine> {
     fn report_files(&self, to: &Observations) {
         if let Some(disk) = &self.disk {
             let (node, to) = (self.node, to.clone());
-            disk.listen(move |action, file| to.add(node, action, file.as_bytes(), None));
+            disk.listen_to_all(move |action, file| to.add(node, action, file.as_bytes(), None));
         }
     }
 
