@@ -107,6 +107,13 @@ fn a_known_crash_covers_no_crash_at_another_place() {
 }
 
 #[test]
+fn a_known_crash_covers_the_same_crash_before_readiness() {
+    let Some(twins) = Twins::of(SERVERS) else { return };
+    twins.know("gives-up-when-ready");
+    twins.run("gives-up-at-start", "").prints("known").exits(0);
+}
+
+#[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
 fn slow_test_a_crash_without_a_stack_trace_is_too_vague_to_pass() {
     let Some(twins) = Twins::of(SERVERS) else { return };

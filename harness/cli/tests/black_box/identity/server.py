@@ -30,6 +30,8 @@ def storage() -> None:
 def misbehave() -> None:
     if node == "n1" and requests >= 4 and "n1-crashes" in bugs:
         storage()
+    if node == "n2" and was_restarted and "gives-up-when-ready" in bugs:
+        sys.exit("cannot read the table of members")
     if node != "n2" or requests < 3:
         return
     if "crash-in-metrics" in bugs:
@@ -79,6 +81,8 @@ def answer(peer: socket.socket) -> bool:
     return True
 
 
+if node == "n2" and was_restarted and "gives-up-at-start" in bugs:
+    sys.exit("cannot read the table of members")
 host, port = address.split(":")
 server = socket.create_server((host, int(port)))
 sockets = selectors.DefaultSelector()

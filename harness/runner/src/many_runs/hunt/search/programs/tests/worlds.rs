@@ -127,7 +127,9 @@ fn nodes_take_turns_at_absences_and_crash_at_their_return() {
 #[test]
 fn an_absence_keeps_a_given_time_limit() {
     let given = Settings { time_limit: Some("20s".into()), ..in_world("etcd") };
-    for run in with_load(&search(&given), "absence") {
+    let runs = with_load(&search(&given), "absence");
+    assert!(faults(&runs).any(|it| it.lasts >= Some(Nanos::from_secs(6))));
+    for run in runs {
         assert_eq!(run.plan.time_limit, Nanos::from_secs(20));
         assert!(run.faults().filter_map(|it| it.start()).all(|it| it < run.plan.time_limit));
     }
@@ -190,16 +192,39 @@ fn workloads_with_the_same_functions_share_their_turns() {
     assert_eq!(["register", "watch", "list-append", "monotonic"].map(count), [5, 5, 1, 1]);
 }
 
-#[test]
-fn a_site_run_repeats_its_run_and_crashes_the_node_at_the_site() {
+/// Search that has learnt from one run, in which a node does these things to `saving` from `time`.
+fn with_site(actions: &[Action], time: Nanos) -> (Search, PreparedTest) {
     let mut search = search(&in_world("etcd"));
     let (kept, parent) = search.propose(0).unwrap();
-    let (mut timeline, node, time) = (Timeline::default(), NodeId(2), Nanos::from_secs(3));
-    timeline.add(time, &Observation::new(node, Action::Prints, "saving"), "saving");
+    let (mut timeline, node) = (Timeline::default(), NodeId(2));
+    for (late, action) in (0..).zip(actions) {
+        timeline.add(time + Nanos(late), &Observation::new(node, *action, "saving"), "saving");
+    }
     let sites = SeenSites::of(&timeline, &[], &[node], (Nanos::ZERO, Nanos::MAX));
     let equipment = parent.test().timing.equipment.clone();
     let world = Some(WorldReach { sites, equipment, ..WorldReach::default() });
     search.learn(kept, Reach { world, ..Reach::default() });
+    (search, parent)
+}
+
+#[test]
+fn some_site_runs_kill_before_the_sync_then_cut() {
+    let mut search = with_site(&[Action::BeforeSync, Action::Syncs], Nanos::from_secs(3)).0;
+    let turn = search.site_turn(10).unwrap();
+    let has_both = |number: &u64| {
+        let child = search.propose_at_site(*number, &turn).unwrap().1;
+        let has = |name, event| {
+            child.faults().any(|it| it.name() == name && it.on.is_some_and(|on| on.event == event))
+        };
+        has("kill", Action::BeforeSync) && has("power", Action::Starts)
+    };
+    assert!((2..20).contains(&(0..24).filter(has_both).count()));
+}
+
+#[test]
+fn a_site_run_repeats_its_run_and_crashes_the_node_at_the_site() {
+    let time = Nanos::from_secs(3);
+    let (mut search, parent) = with_site(&[Action::Prints], time);
     assert!(search.site_turn(9).is_none());
     let turn = search.site_turn(10).unwrap();
     for number in 0..8 {
