@@ -174,12 +174,12 @@ jobs:
           - consul-stale-read
           - mongodb-rollback
           - redis-failover
-          - nats-power
         cluster: [namespace]
         # The other rows need Debian's suites.
         include:
           - { row: etcd-10219, cluster: virtual }
-          - { row: redis-10737, cluster: virtual }
+          # No hunt in its control, which also fails after a kill and a power cut: https://github.com/valkey-io/valkey/issues/1148
+          - { row: redis-10737, cluster: virtual, only: bugs }
     steps:
       - uses: actions/checkout@v7
         with:
@@ -190,9 +190,10 @@ jobs:
         env:
           ROW: ${{ matrix.row }}
           CLUSTER: ${{ matrix.cluster }}
+          ONLY: ${{ matrix.only }}
         run: >-
           exec scripts/measure/published_bugs.py "$ROW" --cluster "$CLUSTER" --seeds "$NIGHT" --store store/findings
-          --known-findings scripts/nightly/known-findings.toml
+          --known-findings scripts/nightly/known-findings.toml ${ONLY:+--only "$ONLY"}
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:

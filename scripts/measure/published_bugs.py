@@ -23,7 +23,6 @@ import tempfile
 import time
 import tomllib
 from collections.abc import Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -116,6 +115,10 @@ def processor_seconds(process: int | None) -> float:
     return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
 
 
+def violations_of(result: Path) -> list[dict[str, Any]]:
+    return [it for it in json.loads(result.read_text())["findings"] if it["verdict"] == "invalid"]
+
+
 def failed_runs(store: Path) -> dict[Path, list[str]]:
     """Anomalies of the runs that a store has kept, each with its description."""
     log, runs = store / "runs.jsonl", {}
@@ -123,8 +126,7 @@ def failed_runs(store: Path) -> dict[Path, list[str]]:
     for line in map(json.loads, log.read_text().split("\n")[:-1] if log.exists() else []):
         file = store / "runs" / line.get("run_id", "") / "run.json"
         if line.get("exit") == 1 and file.exists():
-            findings = json.loads(file.read_text())["findings"]
-            invalid = [it for it in findings if it["verdict"] == "invalid"]
+            invalid = violations_of(file)
             words = [f"{it['anomaly']}: {it['summary']}" for it in invalid]
             # The summary of a crash quotes only the last line of its log.
             words += [
@@ -160,7 +162,8 @@ class Benchmark:
 
     def confirm(self, row: Row, violation: Violation, hunted: Path) -> str | None:
         """The faults that remain after shrinking, if the violation is the bug of this row."""
-        if row.fixed is None or not row.is_fix:
+        fixed = row.fixed if row.is_fix else None
+        if fixed is None and not row.faults:
             return "not shrunk"
         shrunk = hunted / f"{row.name}-{violation.run.name}"
         limit = f"{self.given.shrink_seconds}s"
@@ -181,7 +184,10 @@ class Benchmark:
         seed = settings["seed"]
         words = ["run", "--plan", str(plan), "--seed", str(seed), "--runs", str(CONFIRMING_RUNS)]
         words += ["--jobs", "1", "--keep-going", "--fail-on", "invalid,harness"]
-        if self.start(row.fixed, shrunk / "fixed", *words).wait() != 0:
+        if fixed and self.start(fixed, shrunk / "fixed", *words).wait() != 0:
+            return None
+        # A violation that something excuses fails no run, but is no sign of a fix either.
+        if any(map(violations_of, shrunk.glob("fixed/runs/*/run.json"))):
             return None
         self.start(row.buggy, shrunk / "buggy", *words).wait()
         failed = len(failed_runs(shrunk / "buggy"))
@@ -202,29 +208,26 @@ class Benchmark:
         words += ["--live-runs", "0", "--jobs", "1"] if is_virtual else []
         words += ["--known-findings", "none" if rows else self.given.known_findings]
         child = self.start(version, outcome.store, *words, *version.flags)
-        tries: list[Future[None]] = []
-
-        def attempt(row: Row, violation: Violation) -> None:
-            left = row.name not in outcome.finds and self.confirm(row, violation, outcome.store)
-            if left:
-                outcome.finds[row.name] = violation.seconds, left
-
-        # The hunt goes on meanwhile, because a violation may be another bug.
-        with ThreadPoolExecutor(1) as pool:
-            try:
-                for new in self.violations(child, child.pid if is_virtual else None, outcome):
-                    tries += [pool.submit(attempt, it, new) for it in rows if new.matches(it)]
-            finally:
-                child.terminate()
-                outcome.code = child.wait()
-        for done in tries:
-            done.result()
+        try:
+            # A violation may be another bug, so the hunt goes on until each row is confirmed.
+            for new in self.violations(child, child.pid if is_virtual else None, outcome):
+                for row in rows:
+                    is_wanted = row.name not in outcome.finds and new.matches(row)
+                    if is_wanted and (left := self.confirm(row, new, outcome.store)):
+                        outcome.finds[row.name] = new.seconds, left
+        finally:
+            child.terminate()
+            child.send_signal(signal.SIGCONT)
+            outcome.code = child.wait()
         return outcome
 
     def violations(
         self, child: subprocess.Popen[bytes], charged: int | None, outcome: Outcome
     ) -> Iterator[Violation]:
-        """Yields each new violation of a hunt, as long as that should go on."""
+        """Yields each new violation of a hunt, as long as that should go on.
+
+        The hunt is stopped, and not charged, while the caller examines a violation.
+        """
         before = processor_seconds(None) if charged is None else 0
         while child.poll() is None and outcome.seconds < self.given.seconds:
             if outcome.wanted and len(outcome.finds) == outcome.wanted:
@@ -232,9 +235,13 @@ class Benchmark:
             outcome.seconds = processor_seconds(charged) - before
             known = [it.run for it in outcome.violations]
             for run, words in failed_runs(outcome.store).items():
-                if run not in known:
+                if run not in known and child.poll() is None:
                     outcome.violations.append(Violation(run, outcome.seconds, words))
+                    child.send_signal(signal.SIGSTOP)
+                    stopped = processor_seconds(charged)
                     yield outcome.violations[-1]
+                    before += processor_seconds(charged) - stopped
+                    child.send_signal(signal.SIGCONT)
             time.sleep(0.25)
 
 
