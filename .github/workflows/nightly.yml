@@ -179,7 +179,7 @@ jobs:
         include:
           - { row: etcd-10219, cluster: virtual }
           # No hunt in its control, which also fails after a kill and a power cut: https://github.com/valkey-io/valkey/issues/1148
-          - { row: redis-10737, cluster: virtual, only: bugs }
+          - { row: redis-10737, cluster: virtual, flags: --only=bugs }
     steps:
       - uses: actions/checkout@v7
         with:
@@ -190,10 +190,10 @@ jobs:
         env:
           ROW: ${{ matrix.row }}
           CLUSTER: ${{ matrix.cluster }}
-          ONLY: ${{ matrix.only }}
+          FLAGS: ${{ matrix.flags }}
         run: >-
           exec scripts/measure/published_bugs.py "$ROW" --cluster "$CLUSTER" --seeds "$NIGHT" --store store/findings
-          --known-findings scripts/nightly/known-findings.toml ${ONLY:+--only "$ONLY"}
+          --known-findings scripts/nightly/known-findings.toml $FLAGS
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:

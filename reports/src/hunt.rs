@@ -6,6 +6,7 @@ mod night;
 mod not_reached;
 mod page;
 mod plot;
+mod reached_code;
 mod words;
 
 pub use finding::{FindingState, HuntFinding, Streak};
@@ -13,6 +14,8 @@ pub use finding::{FindingState, HuntFinding, Streak};
 pub use live_tries::LiveTries;
 pub use night::Night;
 pub use not_reached::NotReached;
+#[doc(hidden)]
+pub use reached_code::{CodePart, ProgramReach};
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::assertions::AssertionCoverage;
@@ -76,6 +79,10 @@ pub struct HuntReport {
     pub kept: usize,
     /// Kinds of events, each with the number of runs that had it.
     pub rarest_events: Vec<(String, u64)>,
+    /// Functions of the nodes' native programs that runs in virtual worlds have entered.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub code: Vec<ProgramReach>,
     /// Coverage of the assertions inside the system, in the runs of this hunt.
     #[serde(default, skip_serializing_if = "AssertionCoverage::is_empty")]
     pub assertions: AssertionCoverage,
@@ -155,6 +162,11 @@ impl HuntReport {
             self.coverage.push(Check { name: format!("{} in shard {name}", row.name), ..row });
         }
         self.assertions.absorb(shard.assertions);
+        // The sum needs the programs, which the machine that merges may lack.
+        let reached = |code: &[ProgramReach]| code.iter().map(|it| it.all.reached).max();
+        if reached(&shard.code) > reached(&self.code) {
+            self.code = shard.code;
+        }
         self.other_runs.extend(shard.other_runs);
         self.known_runs.extend(shard.known_runs);
         shard.listed.into_iter().for_each(|it| it.add_to(&mut self.listed));

@@ -33,6 +33,8 @@ pub struct Ending {
     pub timing: String,
     /// Holds that took effect, in order of time.
     pub holds: Vec<HeldThread>,
+    /// Latest kills and power cuts that met a native program at a sync, a rename or a send.
+    pub crash_places: Vec<CrashPlace>,
     /// Times in which the world has slowed a thread on its own, in their order.
     pub delays: Vec<Delay>,
     /// Real use of the processor by each program of each host, largest first.
@@ -100,6 +102,21 @@ pub struct HeldThread {
     pub began: Nanos,
     /// Length of the wait. A kill or the end of the load shortens it.
     pub lasted: Nanos,
+}
+
+/// Place in a program's code at which a fault has crashed its node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CrashPlace {
+    /// The node.
+    pub node: NodeId,
+    /// Time of the history.
+    pub time: Nanos,
+    /// Name of the system call.
+    pub call: String,
+    /// Whether the call had taken effect.
+    pub has_effect: bool,
+    /// Function that tells this call from others like it, and its caller if that is known.
+    pub functions: Vec<String>,
 }
 
 /// Thing that a program did and the world does not model.

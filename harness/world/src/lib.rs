@@ -11,6 +11,7 @@
 #![cfg_attr(not(target_arch = "x86_64"), allow(dead_code))]
 
 mod certificates;
+mod code;
 mod controller;
 mod ending;
 mod ids;
@@ -29,8 +30,9 @@ mod sys;
 mod trace;
 
 pub use certificates::{read_certificates, validities};
+pub use code::{CodeSights, Entry, Function, Functions, ProbedProgram, Probes, Scope, StackAtCall};
 pub use controller::{VirtualHost, VirtualOptions, set_load, virtual_cluster};
-pub use ending::{Delay, DelayCause, Ending, Gap, GapKind, HeldThread, ProcessorUse};
+pub use ending::{CrashPlace, Delay, DelayCause, Ending, Gap, GapKind, HeldThread, ProcessorUse};
 pub use ids::{HostId, Member};
 pub use isolation::{WORLD_COMMAND, run_world};
 pub use layout::{ROOT, RUN_FOLDER, RUN_ID};

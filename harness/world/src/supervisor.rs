@@ -9,6 +9,7 @@ pub(crate) mod call;
 mod calls;
 pub(crate) mod clock_page;
 mod clocks;
+mod code;
 mod epoll;
 mod exec;
 mod files;
@@ -87,6 +88,8 @@ pub(crate) struct Setup {
     pub(crate) trace: Option<File>,
     /// Trace of an earlier run to compare with.
     pub(crate) expected: Option<File>,
+    /// See [`WorldOptions::code_view`](crate::WorldOptions::code_view).
+    pub(crate) code_view: Option<File>,
     pub(crate) watch: Option<Box<Watch>>,
 }
 
@@ -115,6 +118,7 @@ pub(crate) struct World {
     names: names::Names,
     processor: instructions::Processor,
     shortcuts: shortcuts::Shortcuts,
+    code: code::Code,
     delays: pace::Delays,
     usage: usage::Usage,
     trace: Trace,
@@ -155,6 +159,7 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
         clocks,
         names,
         shortcuts: shortcuts::Shortcuts::default(),
+        code: code::Code::new(setup.code_view)?,
         delays: pace::Delays::default(),
         usage: usage::Usage::default(),
         processor: instructions::Processor::default(),
@@ -219,6 +224,7 @@ impl World {
 
     fn finish(mut self) -> io::Result<Ending> {
         self.end_watch()?;
+        self.end_view()?;
         self.note_leftovers();
         let ending = std::mem::take(&mut self.ending);
         while let Some((&process, _)) = self.processes.last_key_value() {

@@ -80,6 +80,10 @@ pub struct HuntFinding {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub details: String,
+    /// Functions in which the kills and power cuts of the example met native programs.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub crash_places: String,
     /// Whether a second run in a virtual world was the same as the first; `None` without one.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -166,6 +170,7 @@ impl HuntFinding {
             ("workload", self.example.as_ref().map(|line| line.workload.clone())),
             // Only shrinking shows that the faults are needed.
             (if shrunk.is_some() { "needs" } else { "faults" }, Some(self.needs.clone())),
+            ("crashes", Some(self.crash_places.clone())),
             ("shrunk", shrunk),
             ("hits", (self.hits > 0).then_some(hits)),
             ("virtual", repeats),

@@ -6,7 +6,7 @@ use tribunal_history::{Check, RunLine};
 use super::finding::what_happened;
 use super::plot::plot;
 use super::words::ITEMS_MAX;
-use super::{HuntFinding, HuntReport, Night, time};
+use super::{HuntFinding, HuntReport, Night, ProgramReach, time};
 use crate::batches::batch::length;
 use crate::batches::page::{SCRIPT, STYLE};
 use crate::known::{LISTED_MAX, ListedFinding};
@@ -31,7 +31,7 @@ struct Page {
     cards: Vec<Card>,
     plot: String,
     reach: String,
-    tables: [Table; 4],
+    tables: [Table; 6],
 }
 
 /// A finding, or a kept run without a verdict.
@@ -107,7 +107,7 @@ impl HuntReport {
         out
     }
 
-    fn tables(&self) -> [Table; 4] {
+    fn tables(&self) -> [Table; 6] {
         let night = |it: &Night| {
             let counts = [it.runs, it.new_until(it.runs), it.found.len() as u64].map(thousands);
             [&[clean(&it.id, 100), length(time(it.seconds))][..], &counts].concat()
@@ -122,6 +122,28 @@ impl HuntReport {
             vec![clean(&row.name, 200), clean(&result, 600)]
         };
         [
+            Table {
+                title: "Code that no run entered",
+                aside: "the largest parts; each may need an operation, a command or a setting",
+                columns: &["Program", "Part", "Functions"],
+                rows: self
+                    .code
+                    .iter()
+                    .flat_map(ProgramReach::unentered_rows)
+                    .take(ITEMS_MAX)
+                    .collect(),
+            },
+            Table {
+                title: "Reached functions",
+                aside: "in the largest packages",
+                columns: &["Program", "Package", "Functions", "Reached"],
+                rows: self
+                    .code
+                    .iter()
+                    .flat_map(ProgramReach::package_rows)
+                    .take(ITEMS_MAX)
+                    .collect(),
+            },
             Table {
                 title: "Hunts",
                 aside: "the latest, newest first",
@@ -153,12 +175,14 @@ impl HuntReport {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::hunt::NotReached;
+    use crate::hunt::{CodePart, NotReached};
 
     #[test]
     fn text_of_the_system_stays_text_in_every_output() {
         let evil = || "<img src=x>\n::error::\x1b[2J".to_owned();
-        let finding = HuntFinding { kind: evil(), needs: evil(), ..HuntFinding::default() };
+        let (kind, needs, crash_places) = (evil(), evil(), evil());
+        let finding = HuntFinding { kind, needs, crash_places, ..HuntFinding::default() };
+        let part = || CodePart::new(&evil(), 0, u64::MAX);
         let curve = vec![(u64::MAX, 3), (0, u64::MAX)];
         let report = HuntReport {
             title: evil(),
@@ -167,6 +191,7 @@ mod tests {
             notes: vec![evil()],
             not_reached: Some(NotReached { workloads: vec![evil()], ..NotReached::default() }),
             rarest_events: vec![(evil(), 1)],
+            code: vec![ProgramReach::new(part(), vec![part()], vec![part()])],
             nights: vec![Night { started: evil(), runs: u64::MAX, curve, ..Night::default() }],
             ..HuntReport::default()
         };

@@ -3,7 +3,7 @@
 use tribunal_history::Status;
 
 use super::finding::what_happened;
-use super::{HuntFinding, HuntReport, Night, NotReached, time};
+use super::{HuntFinding, HuntReport, Night, NotReached, ProgramReach, time};
 use crate::Style;
 use crate::batches::batch::length;
 use crate::batches::markdown::push_coverage;
@@ -200,6 +200,7 @@ impl HuntReport {
 
     pub(super) fn remarks(&self) -> Vec<String> {
         let mut all: Vec<String> = self.missing.iter().chain(&self.notes).cloned().collect();
+        all.extend(self.code.iter().map(ProgramReach::sentence));
         all.extend(self.assertions.summary().map(|it| format!("{}: {}", it.name, it.figure)));
         let hidden = self.findings.len().saturating_sub(ITEMS_MAX);
         all.extend((hidden > 0).then(|| format!("{hidden} more findings are in hunt.json")));

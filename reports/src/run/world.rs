@@ -32,6 +32,10 @@ pub(super) fn sentences(trial: &Trial) -> Vec<String> {
         };
         add(start, &row.figure);
     }
+    let is_failed = trial.violations().next().is_some();
+    if let Some(row) = trial.health_row(GateKind::CrashPlaces).filter(|_| is_failed) {
+        add("Places of crashes", &row.figure);
+    }
     if let Some(row) = trial.health_row(GateKind::Holds) {
         add("Held threads", &row.figure);
     }

@@ -1,5 +1,6 @@
 //! `tribunal hunt`: its verdict, its files, and the way from one hunt to the next.
 
+mod code;
 mod evidence;
 mod worlds;
 

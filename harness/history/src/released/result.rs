@@ -19,7 +19,7 @@ const WORDS_MAX: usize = 200;
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 28] = [
+    const FIXED: [GateKind; 29] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -48,6 +48,7 @@ impl GateKind {
         GateKind::Separated,
         GateKind::Remark,
         GateKind::ProcessorUse,
+        GateKind::CrashPlaces,
     ];
 
     /// Kind of a stored gate with this name.
@@ -99,6 +100,7 @@ impl GateKind {
             GateKind::Separated => ["partitions separate the nodes", ""],
             GateKind::Remark => ["remark", ""],
             GateKind::ProcessorUse => ["real processor time", ""],
+            GateKind::CrashPlaces => ["places of crashes", ""],
             GateKind::Assertion(message) => [ASSERTION, message],
             GateKind::Threshold(limit) => [THRESHOLD, limit],
             GateKind::Other(name) => [name, ""],

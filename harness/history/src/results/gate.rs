@@ -73,6 +73,8 @@ pub enum GateKind {
     Remark,
     /// Programs for which a virtual world has needed the real processor.
     ProcessorUse,
+    /// Functions in which kills and power cuts met the native programs of a virtual run.
+    CrashPlaces,
 }
 
 impl GateKind {

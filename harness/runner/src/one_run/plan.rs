@@ -4,6 +4,7 @@
 mod aimed_load;
 mod all_nemeses;
 pub(crate) mod batch_flags;
+mod code_view;
 pub(crate) mod consistency_model;
 mod failure_detectors;
 mod fault_times;
@@ -31,6 +32,7 @@ pub(crate) mod timetable;
 mod triggers;
 mod world_timing;
 
+pub(crate) use code_view::CodeView;
 pub use consistency_model::isolation_levels;
 pub(crate) use files::{read_plan_text, with_absolute_paths};
 pub(crate) use machines::CRASH_MODEL;
@@ -178,6 +180,7 @@ pub(crate) fn prepare_from(
         is_checked_briefly: false,
         purpose: Purpose::Single,
         knows_stale_reads,
+        code_view: None,
         fitting: Fitting::default(),
     };
     prepared.check_pods()?;

@@ -28,8 +28,10 @@ fn isolate_and_supervise(options: &WorldOptions, channel: &OwnedFd) -> io::Resul
     // These paths may be hidden afterwards.
     let trace = open(options.trace.as_deref(), |path| File::create(path))?;
     let expected = open(options.expected.as_deref(), |path| File::open(path))?;
+    let view =
+        open(options.code_view.as_deref(), |it| File::options().read(true).write(true).open(it))?;
     let program = find_program(options)?;
-    let supervise = prepare(options, program.clone(), [trace, expected], channel)?;
+    let supervise = prepare(options, program.clone(), [trace, expected, view], channel)?;
     let (hosts, _cables) = match isolate(options, &program) {
         Ok(hosts) => hosts,
         Err(refusal) => return Ok(Report::Refused(refusal.explain())),
@@ -81,7 +83,7 @@ fn isolate(options: &WorldOptions, program: &Path) -> Result<(Vec<Spaces>, IdleN
 fn prepare(
     options: &WorldOptions,
     program: PathBuf,
-    [trace, expected]: [Option<File>; 2],
+    [trace, expected, code_view]: [Option<File>; 3],
     channel: &OwnedFd,
 ) -> io::Result<impl FnOnce(Vec<Spaces>) -> io::Result<Ending>> {
     let watch = crate::supervisor::Watch::open(options, channel)?;
@@ -104,6 +106,7 @@ fn prepare(
             date: options.date,
             trace,
             expected,
+            code_view,
             watch,
         })
     })
@@ -113,7 +116,7 @@ fn prepare(
 fn prepare(
     _: &WorldOptions,
     _: PathBuf,
-    _: [Option<File>; 2],
+    _: [Option<File>; 3],
     _: &OwnedFd,
 ) -> io::Result<fn(Vec<Spaces>) -> io::Result<Ending>> {
     Err(io::ErrorKind::Unsupported.into())

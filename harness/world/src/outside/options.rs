@@ -44,6 +44,9 @@ pub struct WorldOptions {
     pub trace: Option<PathBuf>,
     /// Trace with which the calls are compared.
     pub expected: Option<PathBuf>,
+    /// File with the JSON of optional [`Probes`](crate::Probes). The world replaces that with its
+    /// [`CodeSights`](crate::CodeSights).
+    pub code_view: Option<PathBuf>,
     /// Things to watch.
     pub looking: Looking,
     /// Values that are masked in what is watched.
@@ -71,6 +74,7 @@ impl WorldOptions {
             real_limit: Duration::from_secs(3_600),
             trace: None,
             expected: None,
+            code_view: None,
             looking: Looking::default(),
             secrets: Vec::new(),
         }

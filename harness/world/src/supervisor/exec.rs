@@ -64,7 +64,9 @@ impl World {
             Err(Errno::ENOEXEC) => self.fail(format!("{} is a 32-bit program", self.describe(id))),
             Err(errno) => self.fail(format!("cannot give {} a clock: {errno}", self.describe(id))),
         }
-        self.note_program(&format!("/proc/{id}/exe"));
+        if let Some(program) = self.note_program(&format!("/proc/{id}/exe")) {
+            self.view_program(id, &program);
+        }
         if was_controller && call.host != HostId::CONTROLLER && self.ending.failure.is_none() {
             let delay = self.timing.start_delay(&mut self.scheduler.random);
             self.thread(id).is_ready = false;

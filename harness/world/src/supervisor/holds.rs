@@ -45,6 +45,7 @@ impl World {
             self.refusals.load_began = Some(self.now);
             // The nodes have got ready in spite of them.
             self.delays.clear();
+            self.note_servers();
         }
         self.holds.are_on = is_running && !self.holds.waiting.is_empty();
         while let Some((&thread, _)) = self.holds.kept.first_key_value() {

@@ -68,7 +68,7 @@ impl World {
 
     /// Installs the program's handler of SIGSEGV again, and lets the fault repeat. The kernel
     /// removes the handler if a thread meets one of our instructions while it blocks that signal.
-    fn restore_fault_handler(&mut self, id: Pid, registers: Registers) -> Option<()> {
+    pub(super) fn restore_fault_handler(&mut self, id: Pid, registers: Registers) -> Option<()> {
         let process = self.thread(id).process;
         let process = self.process(process);
         let is_doubtful = std::mem::take(&mut process.may_lack_fault_handler);

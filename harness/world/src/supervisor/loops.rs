@@ -35,6 +35,9 @@ impl World {
                     self.resume_watched(id, 0);
                 }
                 Some(Stop::CallEdge) if self.passes_edge(id) => {}
+                Some(Stop::Signal(libc::SIGSEGV)) if self.passes_probe(id) => {
+                    self.resume_watched(id, 0);
+                }
                 Some(stop) => return stop,
                 None if !self.may_go_on() => break,
                 // After a kill from outside, our last resume may have taken the thread past its

@@ -9,6 +9,7 @@ use nix::unistd::Pid;
 use tribunal_history::Random;
 
 use super::World;
+use super::code::ProcessCode;
 use super::files::FileId;
 use super::proc_files::Fields;
 use super::refusals::Refused;
@@ -49,6 +50,7 @@ pub(super) struct Process {
     pub(super) fault_handler: Option<[u64; 4]>,
     pub(super) may_lack_fault_handler: bool,
     pub(super) patches: Patches,
+    pub(super) code: ProcessCode,
     /// Whether it has a seccomp filter of its own, which may forbid the calls of a patch.
     pub(super) has_filter: bool,
     /// Things that the world has refused it.
@@ -101,6 +103,7 @@ impl World {
             fault_handler: None,
             may_lack_fault_handler: false,
             patches: Patches::default(),
+            code: ProcessCode::default(),
             has_filter: false,
             refused: BTreeMap::new(),
         };
@@ -138,11 +141,11 @@ impl World {
         if let Some(chosen) = chosen.filter(|it| it.host != member.host) {
             self.enter_host(id, chosen.host)?;
         }
-        let (patches, has_filter) =
-            (self.process(parent).patches.clone(), self.process(parent).has_filter);
+        let Process { patches, code, has_filter, .. } = self.process(parent);
+        let (patches, code, has_filter) = (patches.clone(), code.clone(), *has_filter);
         let child = self.add_process(id, chosen.unwrap_or(member))?;
         (child.creator, child.holds_creator, child.patches) = (Some(creator), is_vfork, patches);
-        child.has_filter = has_filter;
+        (child.code, child.has_filter) = (code, has_filter);
         (child.fault_handler, child.may_lack_fault_handler) =
             (fault_handler, may_lack_fault_handler);
         for (fd, file) in self.process(parent).descriptors.clone() {
@@ -162,6 +165,7 @@ impl World {
     pub(super) fn forget_program(&mut self, id: Pid) {
         let process = self.process(id);
         (process.fault_handler, process.patches) = (None, Patches::default());
+        process.code = ProcessCode::default();
         let timers = std::mem::take(&mut process.posix_timers);
         let is_closed = |fd: &i32| descriptors::copy(&process.handle, *fd).is_err();
         let closed: Vec<_> = process.descriptors.keys().copied().filter(is_closed).collect();

@@ -67,6 +67,7 @@ impl World {
         let host = HostId(node.0);
         let processes = self.processes_of(host, program);
         if to.is_down() {
+            self.note_crash(&processes);
             self.expect_kills(&processes);
             self.update_machine(host);
             self.note_full_folders(host);

@@ -5,6 +5,7 @@ use nix::unistd::Pid;
 
 use super::World;
 use super::call::Call;
+use super::code::LastEvent;
 use super::pace::Pace;
 use super::shortcuts::RecentFiles;
 use super::spins::Spin;
@@ -35,6 +36,7 @@ pub(super) struct Thread {
     pub(super) may_have_signal: bool,
     pub(super) pace: Pace,
     pub(super) recent_files: RecentFiles,
+    pub(super) last_event: Option<LastEvent>,
     /// Loop in which it waits for a change of its memory.
     pub(super) spin: Option<Spin>,
     /// Whether it has ever spun. The supervisor then looks sooner.
@@ -94,6 +96,7 @@ impl World {
             may_have_signal: false,
             pace: Pace::default(),
             recent_files: RecentFiles::default(),
+            last_event: None,
             spin: None,
             has_spun: false,
             is_looping: false,

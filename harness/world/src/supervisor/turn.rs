@@ -63,6 +63,7 @@ impl World {
 
     fn run_to_stop(&mut self, id: Pid, signal: i32) -> Stop {
         let thread = self.thread(id);
+        thread.last_event = None;
         let (host, cost) = (thread.host, if thread.is_controller { 0 } else { READING_COST });
         self.show_clocks(host, cost);
         traps::renew();

@@ -37,7 +37,7 @@ impl RunningHunt<'_> {
     /// # Errors
     /// If the hunt cannot go on.
     pub(super) fn count(&mut self, tried: Result<Tried, Failure>) -> Result<(), Failure> {
-        let Tried { candidate, summary, inspection, source } = match tried {
+        let Tried { candidate, summary, mut inspection, source } = match tried {
             Ok(tried) => tried,
             Err(failure) => {
                 self.report.runs.made += 1;
@@ -56,6 +56,10 @@ impl RunningHunt<'_> {
         self.counts.missed_data = self.counts.missed_data.take().or(inspection.missed_data);
         let reach = inspection.reach.as_ref().filter(|_| self.planned.is_virtual());
         let label = reach.map(|it| format!(", {}", candidate.label(it))).unwrap_or_default();
+        if let Some(view) = &inspection.code_view {
+            let has_passed = summary.status == Status::Valid;
+            self.search.learn_code(view, has_passed, inspection.reach.as_mut());
+        }
         let new = inspection.reach.map_or(0, |reach| self.search.learn(candidate, reach));
         // With a point only for each round, a short hunt would seem to rise steadily.
         let before = self.night.curve.last().map_or(0, |point| point.1);

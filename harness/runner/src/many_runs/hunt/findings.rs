@@ -154,7 +154,7 @@ impl RunningHunt<'_> {
                 self.unshrunk.push((position, violation.clone(), line.run_id.clone()));
             }
             (finding.needs, finding.example) = (needs(&done), Some(line));
-            finding.signatures = signatures(&done);
+            (finding.signatures, finding.crash_places) = (signatures(&done), crash_places(&done));
             let repetition = done.trial.health_row(GateKind::RepeatsExactly);
             finding.repeats_exactly = repetition.and_then(|row| row.passed);
             finding.faults = done.trial.plan.schedule.faults.len();
@@ -196,6 +196,7 @@ impl RunningHunt<'_> {
                 (finding.failed, finding.tried) = fresh;
                 finding.rate = Some(rate);
                 finding.signatures = signatures(&shrunk.run);
+                finding.crash_places = crash_places(&shrunk.run);
                 (finding.faults, finding.shrunk_faults) = (shrunk.faults.0, Some(shrunk.faults.1));
                 (finding.needs, finding.example) = (shrunk.needs, Some(shrunk.line));
                 Ok(())
@@ -210,6 +211,10 @@ impl RunningHunt<'_> {
 
 fn signatures(run: &FinishedRun) -> Vec<Signature> {
     run.judged().forbidden().into_iter().map(|it| it.signature).collect()
+}
+
+fn crash_places(run: &FinishedRun) -> String {
+    run.trial.health_row(GateKind::CrashPlaces).map(|it| it.figure.clone()).unwrap_or_default()
 }
 
 /// Whether the run of a finding has this violation. Earlier releases stored only its kind.

@@ -83,6 +83,7 @@ impl Series for LiveSearch<'_, '_> {
                 // The rest of the run may have a failure that is not known yet.
                 prepared.stop_on_violation = !planned.keep_going;
                 prepared.purpose = Purpose::Search(self.hunt.position(uncounted.len()));
+                prepared.code_view = self.hunt.search.code_view();
                 (Proposed { turn, run: Some((candidate, prepared.clone())) }, Ok(prepared))
             }
             Err(failure) => (Proposed { turn, run: None }, Err(failure)),
@@ -152,6 +153,11 @@ impl LiveSearch<'_, '_> {
         if prepared.system.nodes().max == 1 || self.hunt.planned.fixed.nodes == Some(1) {
             pass_without_majority(&mut summary);
         }
+        // The timeline is that of the run with probes.
+        inspection
+            .reach
+            .take_if(|_| prepared.code_view.as_ref().is_some_and(|it| it.has_disturbed()));
+        inspection.code_view.clone_from(&prepared.code_view);
         // A node that crashes at its start also fails the set-up, which must not hide the finding.
         if summary.status != Status::Invalid {
             summary.status = done.result().status(View::APART_IN_BATCH);

@@ -70,6 +70,9 @@ pub(super) fn add_memory(report: &mut HuntReport, memory: &Memory) {
     (report.kept, report.rarest_events) = (memory.kept(), memory.events());
     report.rarest_events.sort_by_key(|event| event.1);
     report.rarest_events.truncate(EVENTS_MAX);
+    if let code @ [_, ..] = &memory.code_summary()[..] {
+        report.code = code.to_vec();
+    }
 }
 
 /// Writes the page, the JUnit file, the summary and `hunt.json`. `store` leads from the folder to

@@ -1,6 +1,8 @@
 //! A round: the simulations that the search proposes before it learns from them. Their results are
 //! in the order of their numbers, so nothing depends on the number of jobs.
 
+use std::sync::Arc;
+
 use tribunal_history::assertions::AssertionCoverage;
 use tribunal_history::{Check, GateKind, Status, Verdict};
 
@@ -10,7 +12,7 @@ use super::turns::{Turn, Turns};
 use crate::failure::Failure;
 use crate::many_runs::parallel::Work;
 use crate::observer::interrupts::InterruptCounter;
-use crate::one_run::plan::PreparedTest;
+use crate::one_run::plan::{CodeView, PreparedTest};
 use crate::one_run::run::sim_summary::inspected_summary;
 use crate::one_run::run::{FinishedRun, JudgedRun, SimSummary, Violation};
 
@@ -33,6 +35,7 @@ pub(super) struct Inspection {
     /// The gate [`GateKind::DataReached`], if it has failed.
     pub(super) missed_data: Option<Check>,
     pub(super) assertions: AssertionCoverage,
+    pub(super) code_view: Option<Arc<CodeView>>,
 }
 
 /// Means to get the folder of a run.
@@ -60,6 +63,7 @@ impl Inspection {
             violations: run.new_violations(&prepared.context.known),
             missed_data,
             assertions: AssertionCoverage::default(),
+            code_view: None,
             doubt: gate.map(|gate| format!("the gate '{}'", gate.name)).or(checker),
         }
     }

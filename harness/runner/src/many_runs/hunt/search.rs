@@ -11,6 +11,7 @@ mod memory;
 mod menu;
 mod programs;
 mod reach;
+mod reached_code;
 mod scope;
 mod sequences;
 mod sites;
@@ -29,6 +30,7 @@ pub(crate) use reach::Reach;
 pub(crate) use scope::{Scope, Target};
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use tribunal_history::{FaultProfile, Random, Seed, WorldTiming};
 use tribunal_workloads::Workload;
@@ -36,7 +38,7 @@ use tribunal_workloads::Workload;
 use crate::failure::{Failure, usage};
 use crate::one_run::clusters::SIM;
 use crate::one_run::context::Context;
-use crate::one_run::plan::{PreparedTest, prepare, workloads_of};
+use crate::one_run::plan::{CodeView, PreparedTest, prepare, workloads_of};
 use crate::one_run::settings::Settings;
 use menu::Menu;
 use sequences::Sequences;
@@ -69,7 +71,7 @@ impl Search {
         context: &Context,
         settings: &Settings,
         seed: Seed,
-        memory: Memory,
+        mut memory: Memory,
     ) -> Result<Search, Failure> {
         let given = Settings { seed: Some(0), ..settings.clone() };
         let usual = prepare(&Settings { nemesis: Some("none".into()), ..given.clone() }, context)?;
@@ -85,6 +87,7 @@ impl Search {
         };
         let menu = Menu::new(&given, &usual)?;
         let sizes = sizes::stated(&usual);
+        memory.code.forget_changed();
         Ok(Search { given, usual, workloads, menu, sizes, seed: seed.child("hunt"), memory })
     }
 
@@ -181,7 +184,7 @@ impl Search {
     fn prepared(&self, candidate: &Candidate) -> Result<PreparedTest, Failure> {
         let mut test = prepare(&candidate.settings(&self.given), &self.usual.context)?;
         test.is_checked_briefly = test.cluster.abilities().has_virtual_time;
-        test.fitting.timeline = Some(std::sync::Arc::default());
+        test.fitting.timeline = Some(Arc::default());
         let WorldTiming { branches, holds, equipment } = candidate.timing.clone();
         let timing = &mut test.fitting.test.timing;
         (timing.branches, timing.holds) = (branches, holds);
@@ -218,6 +221,22 @@ impl Search {
             varied
         });
         Ok(drawn.find(|it| equipment(it).is_ok_and(|parts| parts == it.timing.equipment)))
+    }
+
+    /// View into the nodes' code for the next run. Only worlds have one.
+    pub(crate) fn code_view(&self) -> Option<Arc<CodeView>> {
+        self.is_virtual().then(|| Arc::new(self.memory.code.view()))
+    }
+
+    /// Takes the functions that a run has entered. If one is new, the run has reached that too.
+    pub(crate) fn learn_code(
+        &mut self,
+        view: &CodeView,
+        has_passed: bool,
+        reach: Option<&mut Reach>,
+    ) {
+        let new = self.memory.code.learn(view, has_passed);
+        reach.into_iter().for_each(|it| it.add_first_entry(&new));
     }
 
     /// Takes what a run has reached. Returns the number of new things.

@@ -68,6 +68,8 @@ pub struct PreparedTest {
     pub(crate) purpose: Purpose,
     /// Whether a stale read is a known finding of the system.
     pub(crate) knows_stale_reads: bool,
+    /// Things that a hunt wants to see of the nodes' code.
+    pub(crate) code_view: Option<Arc<super::CodeView>>,
 }
 
 impl PreparedTest {

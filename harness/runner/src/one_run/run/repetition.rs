@@ -106,7 +106,7 @@ pub(crate) fn attempt(prepared: PreparedTest, settings: &Settings) -> Result<Fin
         true => &[Question::Recovery, Question::Start],
         false => &[Question::Stall, Question::Recovery, Question::Start],
     };
-    repeating(prepared, settings, questions)
+    super::world::unless_probes_disturb(prepared, &|test| repeating(test, settings, questions))
 }
 
 fn repeating(

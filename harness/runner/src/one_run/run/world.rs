@@ -4,6 +4,7 @@
 //! process gives it its `inputs`, follows it (`outside`), and judges the record. The `fingerprint`
 //! of a run tells whether a `second_run` was the same.
 
+mod code_view;
 mod controller;
 mod date;
 mod exact;
@@ -19,6 +20,7 @@ mod stopped_run;
 mod surroundings;
 mod usage;
 
+pub(super) use code_view::unless_probes_disturb;
 pub use controller::{CONTROLLER_COMMAND, run_controller};
 pub(super) use exact::begin_as_stored;
 pub(crate) use second_run::{SecondRun, WorldFile};

@@ -59,9 +59,10 @@ impl World {
                 let delay: Time = rest.parts.iter().map(|it| it.delay.as_nanos() as Time).sum();
                 let is_over = !world.delay(call, world.sync_time(call) + delay);
                 if is_over || std::mem::take(&mut rest.acts_early) {
-                    world.finish_parts(&mut rest, machine);
+                    world.finish_parts(call, &mut rest, machine);
                 } else if call.is_first {
                     // A fault that waits for the call comes before its effect.
+                    world.note_stack(call, false);
                     world.after_event();
                     rest.acts_early = world.sync_acts_at_once();
                     if rest.acts_early {
@@ -90,12 +91,13 @@ impl World {
                 _ => execute(),
             });
         if matches!(call.number, libc::SYS_rename | libc::SYS_renameat | libc::SYS_renameat2) {
+            self.note_stack(call, parts.is_empty());
             self.after_event();
         }
         Ok(Unfinished { result, parts: parts.into(), is_held: false, acts_early: false })
     }
 
-    fn finish_parts(&mut self, rest: &mut Unfinished, machine: &Machine) {
+    fn finish_parts(&mut self, call: &Call, rest: &mut Unfinished, machine: &Machine) {
         while let Some(&part) = rest.parts.front() {
             match machine.thread.run(move |it| it.disk()?.finish(part)) {
                 Ok(Some(finished)) => rest.result = finished.and(rest.result),
@@ -103,6 +105,7 @@ impl World {
                 Err(error) => return self.fail(error.to_string()),
             }
             rest.parts.pop_front();
+            self.note_stack(call, true);
             self.after_event();
         }
     }
@@ -112,6 +115,7 @@ impl World {
         self.with_machine(call, |world, machine| {
             machine.unfinished.remove(&call.thread);
             if !machine.is_mounted || machine.follower.sync_all() {
+                world.note_stack(call, true);
                 world.after_event();
                 return DONE;
             }

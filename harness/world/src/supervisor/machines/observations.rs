@@ -65,10 +65,14 @@ impl World {
         {
             machine.held_sender = Some(call.thread);
             self.hold(call.thread);
+            self.note_stack(call, true);
         }
         let Some(to) = to else { return };
         let last = self.machines.last_bytes.insert((call.host, to), self.now);
         if last.is_none_or(|last| self.now - last >= SILENCE.as_nanos() as Time) {
+            if is_between_nodes(call.host, to) {
+                self.note_stack(call, true);
+            }
             self.report_send(call.host, to, DATA);
         }
     }

@@ -10,8 +10,8 @@ const RUNS_MIN: u32 = 10;
 impl Search {
     /// Notes on the reach of the runs so far.
     pub(crate) fn advice(&self) -> Vec<String> {
-        let Some(folder) = self.usual.system.folder() else { return Vec::new() };
-        let (sites, mut notes) = (&self.memory.sites, Vec::new());
+        let (sites, mut notes) = (&self.memory.sites, Vec::from_iter(self.memory.code.lack()));
+        let Some(folder) = self.usual.system.folder() else { return notes };
         let (crashed, all) = sites.crashed();
         if all > 0 && self.menu.offers(&self.usual, |it| ["kill", "power"].contains(&&*it.name)) {
             notes.push(format!(

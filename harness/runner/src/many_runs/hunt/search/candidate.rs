@@ -83,6 +83,7 @@ impl Candidate {
     /// Words for the kind of a run in a world, which has reached these things.
     pub(crate) fn label(&self, reach: &Reach) -> String {
         match self.origin {
+            Some(point) if point.is_entry() => format!("branch for a function at {}", point.time),
             Some(point) if reach.points.contains(&point) => format!("branch at {}", point.time),
             Some(point) => format!("branch before {}", point.time),
             None => self.flags.get(LOAD).map_or("targeted", String::as_str).to_lowercase(),

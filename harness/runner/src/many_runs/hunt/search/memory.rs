@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::{Action, MachinePart, Nanos, Random, Trigger};
+use tribunal_reports::hunt::ProgramReach;
 
 use super::election_lines::ElectionLines;
 use super::menu::weighted;
 use super::programs::MeasuredTimes;
 use super::reach::{Point, SORTS, THINGS, THINGS_OF_SORT};
+use super::reached_code::ReachedCode;
 use super::sites::Sites;
 use super::yields::{Yield, Yields};
 use super::{Candidate, Reach};
@@ -42,6 +44,8 @@ pub(crate) struct Memory {
     pub(super) election_lines: ElectionLines,
     #[serde(default, skip_serializing_if = "Sites::is_empty")]
     pub(super) sites: Sites,
+    #[serde(default, skip_serializing_if = "ReachedCode::is_empty")]
+    pub(super) code: ReachedCode,
     /// Number of worlds whose syncs and renames were seen.
     #[serde(default)]
     pub(super) runs_with_disks: u32,
@@ -118,6 +122,11 @@ impl Memory {
         SORTS.into_iter().zip(self.counts.0.chunks(THINGS_OF_SORT).map(reached)).collect()
     }
 
+    /// Reached functions of each native program.
+    pub(crate) fn code_summary(&self) -> Vec<ProgramReach> {
+        self.code.summary()
+    }
+
     /// Number of kept runs.
     pub(crate) const fn kept(&self) -> usize {
         self.kept.len()
@@ -135,6 +144,7 @@ impl Memory {
         self.times.absorb(other.times);
         self.election_lines.absorb(other.election_lines);
         self.sites.absorb(other.sites);
+        self.code.absorb(other.code);
         self.runs_with_disks = self.runs_with_disks.max(other.runs_with_disks);
         self.answers.extend(other.answers);
         for (ours, theirs) in self.counts.0.iter_mut().zip(other.counts.0) {
@@ -163,6 +173,7 @@ impl Memory {
             // In a world, a fault that never began may still have asked the nodes for roles.
             time.is_some() || is_virtual
         });
+        let first_entry = world.as_ref().and_then(|it| it.first_entry);
         if let Some(world) = world {
             let has_disk = world.equipment.contains(&MachinePart::Disk);
             self.runs_with_disks = self.runs_with_disks.saturating_add(has_disk.into());
@@ -200,8 +211,14 @@ impl Memory {
             self.yields.add(&candidate, Yield { runs: 1.0, judged, gain, cost: cost.into() });
         }
         let new = points.len();
-        if new > 0 {
-            let points: Vec<_> = points.into_iter().step_by(new.div_ceil(POINTS_MAX)).collect();
+        // A function has no probe after its first entry, so only its variations can count it again.
+        for point in candidate.origin.filter(Point::is_entry).iter().chain(&first_entry) {
+            let count = &mut self.counts.0[point.thing as usize % THINGS];
+            *count = count.saturating_add(1);
+        }
+        if new > 0 || first_entry.is_some() {
+            let spread = points.into_iter().step_by(new.div_ceil(POINTS_MAX).max(1));
+            let points = spread.chain(first_entry).collect();
             self.keep(Kept { candidate, points, cost });
         }
         new

@@ -10,6 +10,7 @@ use tribunal_history::{
     Action, Digest, FaultFamily, FaultId, LogPosition, MachinePart, Nanos, NodeId, Phase, Record,
     Trial, Verdict,
 };
+use tribunal_world::Entry;
 
 use super::election_lines::ElectionLines;
 use super::memory::KnownEvent;
@@ -21,7 +22,8 @@ use crate::one_run::plan::PreparedTest;
 pub(super) const SORTS: [&str; 4] = ["events", "orders", "states", "faults at events"];
 /// Number of things of one sort that can be told apart. Others share their numbers.
 pub(super) const THINGS_OF_SORT: usize = 1 << 16;
-pub(super) const THINGS: usize = SORTS.len() * THINGS_OF_SORT;
+/// Entries into functions come after these sorts. A report counts them apart.
+pub(super) const THINGS: usize = (SORTS.len() + 1) * THINGS_OF_SORT;
 /// Number of a node's events after a heal that count as following the fault.
 const AFTER_HEAL: u8 = 3;
 
@@ -36,6 +38,8 @@ enum ThingSort {
     State,
     /// A fault, with the event before it or one after it.
     Fault,
+    /// The first entry of all runs into a function.
+    Entry,
 }
 
 /// Moment at which a run first reached a thing.
@@ -46,6 +50,12 @@ pub(super) struct Point {
     pub(super) time: Nanos,
     pub(super) node: NodeId,
     pub(super) peer: Option<NodeId>,
+}
+
+impl Point {
+    pub(super) const fn is_entry(&self) -> bool {
+        self.thing as usize / THINGS_OF_SORT == ThingSort::Entry as usize
+    }
 }
 
 /// Facts that a search learns from a run.
@@ -67,6 +77,9 @@ pub(crate) struct Reach {
 #[derive(Debug, Default)]
 pub(super) struct WorldReach {
     pub(super) load_began: Nanos,
+    pub(super) load_ended: Nanos,
+    /// First moment of the load at which a node entered a function that no run had entered.
+    pub(super) first_entry: Option<Point>,
     pub(super) election_lines: ElectionLines,
     pub(super) sites: SeenSites,
     pub(super) equipment: BTreeSet<MachinePart>,
@@ -124,10 +137,14 @@ impl Reach {
         let world = test.cluster.is_virtual().then(|| {
             let topology = test.test().topology(test.plan.nodes);
             let harmed = NodeId::all(test.plan.nodes).filter(|node| topology.is_harmed(*node));
-            let sites = SeenSites::of(timeline, &record.faults, &Vec::from_iter(harmed), span);
+            let sights = test.code_view.as_ref().and_then(|it| it.sights.get());
+            let events = (timeline, sights.map_or(&[][..], |it| &it.stacks));
+            let sites = SeenSites::of(events, &record.faults, &Vec::from_iter(harmed), span);
             let equipment = test.test().timing.equipment.clone();
             WorldReach {
                 load_began: load.began,
+                load_ended: span.1,
+                first_entry: None,
                 election_lines: ElectionLines::of(timeline, span),
                 // A fault that waits for a sync would give the run other disks.
                 sites: if equipment.contains(&MachinePart::Disk) {
@@ -151,6 +168,19 @@ impl Reach {
     pub(crate) fn add_assertions(&mut self, assertions: &[Assertion], trial: &Trial) {
         let Some(load) = trial.phases.iter().find(|span| span.phase == Phase::Load) else { return };
         self.points.splice(..0, assertion_points(assertions, load.began, load.ended));
+    }
+
+    /// Adds the earliest of these entries that lies in the load.
+    pub(super) fn add_first_entry(&mut self, entries: &[Entry]) {
+        let Some(world) = &mut self.world else { return };
+        let in_load =
+            entries.iter().filter(|it| (world.load_began..world.load_ended).contains(&it.time));
+        world.first_entry = in_load.min_by_key(|it| it.time).and_then(|entry| {
+            let mut pass = Pass::new(Vec::new());
+            (pass.here.time, pass.here.node) = (entry.time.since(world.load_began), entry.node);
+            pass.add(ThingSort::Entry, &[entry.address]);
+            pass.points.pop()
+        });
     }
 
     /// Takes the system calls of a world as its cost.

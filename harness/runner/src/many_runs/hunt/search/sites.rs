@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{Moment, Timeline};
 use tribunal_history::{Action, Digest, FaultFamily, FaultRecord, Nanos, NodeId, Trigger};
+use tribunal_world::StackAtCall;
 
 use super::Candidate;
 
@@ -19,6 +20,8 @@ const RUNS_MAX: usize = 200;
 const BURST: Nanos = Nanos::from_millis(100);
 /// Number of calls of one kind in a burst that are sites of their own.
 const POSITIONS: u64 = 3;
+/// Time by which the timeline may have an event later than the supervisor.
+const REPORT_DELAY: Nanos = Nanos::from_micros(1);
 /// Time in which a line adds nothing to the one before it, unless a call comes between them.
 const SAME_STATE: Nanos = Nanos::from_millis(20);
 /// Distance from an unusual call up to which a site is part of a change of files.
@@ -66,8 +69,12 @@ struct Burst {
 
 impl Burst {
     /// Takes the node's next event, and returns its site.
-    fn site_of(&mut self, timeline: &Timeline, position: usize) -> Option<u64> {
-        let moment = timeline.moments[position];
+    fn site_of(
+        &mut self,
+        timeline: &Timeline,
+        stacks: &[StackAtCall],
+        moment: Moment,
+    ) -> Option<u64> {
         let kind = &timeline.kinds[moment.kind];
         let line_within = |span| self.line.filter(|(_, time)| moment.time.since(*time) <= span);
         let site = match kind.action {
@@ -82,9 +89,10 @@ impl Burst {
                 let count = self.calls.entry(moment.kind).or_default();
                 *count += 1;
                 let most = if kind.action == Action::Sends { 1 } else { POSITIONS };
-                match line.filter(|_| *count <= most) {
-                    Some((line, _)) => kind.digest.with(line.0).with(*count).0,
-                    None => kind.digest.0,
+                match (stack_of(moment, stacks), line.filter(|_| *count <= most)) {
+                    (Some(stack), _) => kind.digest.with(stack).0,
+                    (None, Some((line, _))) => kind.digest.with(line.0).with(*count).0,
+                    (None, None) => kind.digest.0,
                 }
             }
             _ => return None,
@@ -94,10 +102,17 @@ impl Burst {
     }
 }
 
+/// Callers of the call that made an event; `None` unless its program is native.
+fn stack_of(event: Moment, stacks: &[StackAtCall]) -> Option<u64> {
+    let before = stacks[..stacks.partition_point(|it| it.time <= event.time)].iter().rev();
+    let mut near = before.take_while(|it| event.time.since(it.time) <= REPORT_DELAY);
+    near.find(|it| it.node == event.node).map(|it| it.stack)
+}
+
 impl SeenSites {
     /// Sites that these nodes passed during a load, which began and ended at these times.
     pub(super) fn of(
-        timeline: &Timeline,
+        (timeline, stacks): (&Timeline, &[StackAtCall]),
         faults: &[FaultRecord],
         nodes: &[NodeId],
         (began, ended): (Nanos, Nanos),
@@ -106,7 +121,8 @@ impl SeenSites {
         let mut passed: Vec<(usize, u64)> = Vec::new();
         for (position, moment) in timeline.moments.iter().enumerate() {
             if nodes.contains(&moment.node) {
-                let site = bursts.entry(moment.node).or_default().site_of(timeline, position);
+                let site =
+                    bursts.entry(moment.node).or_default().site_of(timeline, stacks, *moment);
                 let site = site.filter(|_| began < moment.time && moment.time < ended);
                 passed.extend(site.map(|site| (position, site)));
             }

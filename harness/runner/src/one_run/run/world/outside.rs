@@ -19,10 +19,10 @@ use super::controller::{
 };
 use super::fingerprint::Fingerprint;
 use super::inputs::Inputs;
-use super::{TRACE_FILE, gaps, holds, named_files, sights, usage};
+use super::{TRACE_FILE, code_view, gaps, holds, named_files, sights, usage};
 use crate::observer::interrupts::InterruptCounter;
 use crate::observer::{Activity, BatchPosition};
-use crate::one_run::plan::PreparedTest;
+use crate::one_run::plan::{CodeView, PreparedTest};
 
 /// Virtual time besides load and recovery: for the start, a load that grows, and steps.
 const EXTRA_VIRTUAL_TIME: Duration = Duration::from_secs(4 * 3_600);
@@ -75,6 +75,7 @@ impl Launch<'_> {
         let (mut world, program) = self.start()?;
         let (report, errors) = self.follow(&mut world, counter);
         let ending = world.wait();
+        self.code_view().inspect(|it| code_view::take_answer(it, self.folder));
         let results = report.transpose()?;
         let is_complete = results.is_some() && ending.as_ref().is_ok_and(|it| it.failure.is_none());
         let mut output = self.output(results);
@@ -93,6 +94,7 @@ impl Launch<'_> {
         output.add_bypasses(&Vec::from_iter(ending.bypasses.iter().cloned()));
         output.facts.extend(facts(&ending));
         holds::note(&prepared.test().timing, &ending, self.folder, &mut output);
+        output.health.extend(code_view::crash_places(&ending.crash_places, &output.record.faults));
         output.health.push(usage::row(&ending));
         output.timings.push(("real time of the world".into(), began.elapsed().into()));
         let fingerprint = is_complete.then(|| Fingerprint::of(&ending, self.folder, &program));
@@ -131,6 +133,11 @@ impl Launch<'_> {
         Ok((RunningWorld::start(&program, &self.options(), pipes)?, program))
     }
 
+    /// A repetition has none, so it also shows whether the view has changed the first run.
+    fn code_view(&self) -> Option<&CodeView> {
+        self.prepared.code_view.as_deref().filter(|_| matches!(self.purpose, Purpose::First(_)))
+    }
+
     fn options(&self) -> WorldOptions {
         let plan = &self.prepared.plan;
         let mut options = WorldOptions::new(plan.seed, vec![CONTROLLER_COMMAND.into()]);
@@ -142,6 +149,7 @@ impl Launch<'_> {
         options.run_folder = Some(self.folder.path().to_path_buf());
         options.kept = named_files::needed_paths(self.prepared);
         options.named_entries = named_files::temporary_entries(self.prepared);
+        options.code_view = self.code_view().and_then(|it| code_view::ask(it, self.folder));
         options.date = self.inputs.date.unwrap_or(options.date);
         let load = plan.time_limit.to_duration();
         let recovery = self.inputs.patience.limit(plan).to_duration();

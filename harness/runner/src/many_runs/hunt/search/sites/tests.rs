@@ -23,12 +23,16 @@ fn events() -> Vec<(u64, Action, &'static str)> {
     events
 }
 
-fn seen(events: &[(u64, Action, &str)], faults: &[FaultRecord]) -> SeenSites {
+fn timeline(events: &[(u64, Action, &str)]) -> Timeline {
     let mut timeline = Timeline::default();
     for &(time, action, shape) in events {
         timeline.add(ms(time), &Observation::new(NODE, action, shape), shape);
     }
-    SeenSites::of(&timeline, faults, &[NODE], (Nanos::ZERO, ms(10_000)))
+    timeline
+}
+
+fn seen(events: &[(u64, Action, &str)], faults: &[FaultRecord]) -> SeenSites {
+    SeenSites::of((&timeline(events), &[]), faults, &[NODE], (Nanos::ZERO, ms(10_000)))
 }
 
 fn run(seed: u64) -> Candidate {
@@ -43,6 +47,19 @@ fn kill_at(time: u64) -> FaultRecord {
     kill.resolved = Some(Fault { id, kind: FaultKind::Kill, links: Vec::new(), nodes: vec![NODE] });
     kill.begun = Some(ms(time));
     kill
+}
+
+#[test]
+fn syncs_of_one_file_differ_by_their_callers() {
+    let events: Vec<_> = (1..100).map(|it| (50 * it, Action::Syncs, "log")).collect();
+    let call = |node, time| StackAtCall { time: ms(time), node, stack: u64::from(time == 700) };
+    let times_of_sites = |node| {
+        let stacks: Vec<_> = events.iter().map(|it| call(node, it.0)).collect();
+        let seen = SeenSites::of((&timeline(&events), &stacks), &[], &[NODE], (ms(0), ms(10_000)));
+        Vec::from_iter(seen.visits.into_values().map(|it| it.time))
+    };
+    assert!(matches!(&times_of_sites(NODE)[..], all @ [_, _] if all.contains(&ms(700))));
+    assert_eq!(times_of_sites(NodeId(2)).len(), 1);
 }
 
 #[test]

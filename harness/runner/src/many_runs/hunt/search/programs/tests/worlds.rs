@@ -5,6 +5,7 @@ use tribunal_history::{
     Action, At, FaultFamily, FaultSpec, Hold, Nanos, NodeId, Observation, PlannedKind, Seed,
     Targets,
 };
+use tribunal_world::Entry;
 
 use super::super::workload_in_turn;
 use super::{faults, folder, runs, search};
@@ -192,6 +193,25 @@ fn workloads_with_the_same_functions_share_their_turns() {
     assert_eq!(["register", "watch", "list-append", "monotonic"].map(count), [5, 5, 1, 1]);
 }
 
+#[test]
+fn a_run_is_kept_if_its_load_enters_a_new_function() {
+    for (second, kept) in [(1, 0), (3, 1), (9, 0)] {
+        let mut search = search(&in_world("etcd"));
+        let (load_began, load_ended) = (Nanos::from_secs(2), Nanos::from_secs(8));
+        let world = Some(WorldReach { load_began, load_ended, ..WorldReach::default() });
+        let mut reach = Reach { world, ..Reach::default() };
+        reach.add_first_entry(&[Entry {
+            address: 7,
+            time: Nanos::from_secs(second),
+            node: NodeId(2),
+        }]);
+        search.learn(search.propose(0).unwrap().0, reach);
+        assert_eq!(search.memory.kept(), kept);
+        let point = search.memory.choose(0, &mut Seed(1).random()).map(|it| it.1);
+        assert!(point.is_none_or(|it| it.is_entry() && it.time == Nanos::from_secs(1)));
+    }
+}
+
 /// Search that has learnt from one run, in which a node does these things to `saving` from `time`.
 fn with_site(actions: &[Action], time: Nanos) -> (Search, PreparedTest) {
     let mut search = search(&in_world("etcd"));
@@ -200,7 +220,7 @@ fn with_site(actions: &[Action], time: Nanos) -> (Search, PreparedTest) {
     for (late, action) in (0..).zip(actions) {
         timeline.add(time + Nanos(late), &Observation::new(node, *action, "saving"), "saving");
     }
-    let sites = SeenSites::of(&timeline, &[], &[node], (Nanos::ZERO, Nanos::MAX));
+    let sites = SeenSites::of((&timeline, &[]), &[], &[node], (Nanos::ZERO, Nanos::MAX));
     let equipment = parent.test().timing.equipment.clone();
     let world = Some(WorldReach { sites, equipment, ..WorldReach::default() });
     search.learn(kept, Reach { world, ..Reach::default() });

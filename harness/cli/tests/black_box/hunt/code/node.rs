@@ -1,0 +1,61 @@
+//! Native node for Maelstrom's workload unique-ids. Its argument, or the file at that path, names
+//! what else it does.
+
+use std::io::stdin;
+
+const SIGTRAP: i32 = 5;
+const SIGSEGV: i32 = 11;
+
+unsafe extern "C" {
+    fn signal(number: i32, handler: extern "C" fn()) -> usize;
+    fn sigprocmask(how: i32, new: &[u64; 16], old: &mut [u64; 16]) -> i32;
+}
+
+mod ids {
+    pub fn next(count: u64, repeats: bool) -> u64 {
+        if repeats { count / 2 } else { count }
+    }
+}
+
+mod backup {
+    pub fn save() {}
+
+    pub fn restore() {}
+}
+
+extern "C" fn ignore() {}
+
+/// Blocks these signals too, and returns those that were blocked.
+fn block(signals: u64) -> u64 {
+    let mut old = [0; 16];
+    unsafe { sigprocmask(0, &[signals; 16], &mut old) };
+    old[0]
+}
+
+fn field<'a>(line: &'a str, name: &str) -> &'a str {
+    let rest = line.split(&format!("\"{name}\":")).nth(1).unwrap();
+    rest.split([',', '}']).next().unwrap()
+}
+
+fn main() {
+    let habit = std::env::args().nth(1).unwrap();
+    let habit = std::fs::read_to_string(&habit).unwrap_or(habit);
+    match &*habit {
+        "backs-up" => _ = (backup::save(), backup::restore()),
+        "checks-its-code" => assert_ne!(unsafe { *(backup::save as *const u8) }, 0xf4),
+        "uses-signals" => unsafe {
+            signal(SIGTRAP, ignore);
+            std::arch::asm!("int3");
+            block(1 << (SIGSEGV - 1));
+            backup::save();
+            assert_eq!(block(0), 1 << (SIGSEGV - 1));
+        },
+        _ => {}
+    }
+    for (count, line) in (0..).zip(stdin().lines().map(Result::unwrap)) {
+        let [from, to, kind, number] = ["src", "dest", "type", "msg_id"].map(|it| field(&line, it));
+        let (kind, id) = (kind.trim_matches('"'), ids::next(count, habit == "repeats"));
+        let body = format!(r#""type":"{kind}_ok","in_reply_to":{number},"id":{id}"#);
+        println!(r#"{{"src":{to},"dest":{from},"body":{{{body}}}}}"#);
+    }
+}

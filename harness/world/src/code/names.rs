@@ -1,0 +1,153 @@
+//! Readable names of symbols, and the names that belong to runtimes.
+
+use std::path::Path;
+
+use cpp_demangle::{DemangleOptions, Symbol};
+
+use super::Scope;
+
+/// Programs whose functions say nothing about the server that they run; without their versions.
+const INTERPRETERS: &str = "ash bash beam.smp bun busybox dash deno dotnet java lua luajit mono node \
+    nodejs perl php pypy python ruby sh zsh";
+const SYSTEM_LIBRARIES: [&str; 7] =
+    ["ld-", "libc.", "libc-", "libc++", "libgcc_s", "libpthread", "libstdc++"];
+/// Beginnings of the symbols of the standard libraries of C++ and Rust. They only save work.
+const STANDARD_SYMBOLS: [&str; 7] =
+    ["_ZSt", "_ZNSt", "_ZNKSt", "_ZN4core", "_ZN3std", "_ZN5alloc", "_ZN9__gnu_cxx"];
+const STANDARD_PACKAGES: [&str; 6] = ["std", "core", "alloc", "boost", "__gnu_cxx", "__cxxabiv1"];
+/// Number of levels of modules that make a package.
+const PACKAGE_LEVELS: usize = 2;
+
+fn file_name(path: &Path) -> &str {
+    path.file_name().and_then(|it| it.to_str()).unwrap_or_default()
+}
+
+pub(crate) fn is_interpreter(program: &Path) -> bool {
+    let name = file_name(program).trim_end_matches(|it: char| it.is_ascii_digit() || it == '.');
+    INTERPRETERS.split_whitespace().any(|it| it == name)
+}
+
+pub(crate) fn is_system_library(library: &Path) -> bool {
+    SYSTEM_LIBRARIES.iter().any(|it| file_name(library).starts_with(it))
+}
+
+/// False for reserved names, and for the rare paths that a compiler has moved out of a function.
+pub(super) fn may_be_own(symbol: &str) -> bool {
+    let is_mangled = symbol.starts_with("_Z") || symbol.starts_with("_R");
+    (is_mangled || !symbol.starts_with('_'))
+        && !symbol.contains(".cold")
+        && !STANDARD_SYMBOLS.iter().any(|it| symbol.starts_with(it))
+}
+
+/// `None` for a function of a standard library.
+pub(super) fn scope(symbol: &str) -> Option<Scope> {
+    let name = readable(symbol);
+    let levels: Vec<&str> = name.split("::").collect();
+    let outer = &levels[..levels.len() - 1];
+    if outer.is_empty() {
+        return Some(Scope { package: format!("{}…", first_word(&name)), part: None, name });
+    }
+    (!STANDARD_PACKAGES.contains(&outer[0])).then_some(())?;
+    let is_module = |it: &&&str| it.starts_with(char::is_lowercase);
+    let depth = outer.iter().take(PACKAGE_LEVELS).take_while(is_module).count().max(1);
+    let part = outer.get(..=depth).map(|it| it.join("::"));
+    Some(Scope { package: outer[..depth].join("::"), part, name })
+}
+
+/// Name without parameters, generic arguments and the suffixes of compilers.
+fn readable(symbol: &str) -> String {
+    if let Ok(name) = rustc_demangle::try_demangle(symbol) {
+        return without_arguments(&with_plain_type(&format!("{name:#}")));
+    }
+    let symbol = symbol.split('.').next().unwrap_or(symbol);
+    let options = DemangleOptions::new().no_params().no_return_type();
+    let parsed = symbol.starts_with("_Z").then(|| Symbol::new(symbol).ok()).flatten();
+    match parsed.and_then(|it| it.demangle_with_options(&options).ok()) {
+        Some(name) => without_arguments(&name.replace("(anonymous namespace)::", "")),
+        None => symbol.to_owned(),
+    }
+}
+
+/// Turns Rust's `<&Type as Trait>::method` into `Type::method`. If only the trait has a path, that
+/// takes the place of the type.
+fn with_plain_type(name: &str) -> String {
+    let Some((inner, method)) = name.strip_prefix('<').and_then(split_at_close) else {
+        return name.to_owned();
+    };
+    let inner = without_arguments(inner);
+    let mut paths = inner.split(|it: char| !it.is_alphanumeric() && !"_:".contains(it));
+    format!("{}{method}", paths.find(|it| it.contains("::")).unwrap_or("core"))
+}
+
+/// Text before and after the `>` that closes a bracket which is open.
+fn split_at_close(text: &str) -> Option<(&str, &str)> {
+    let mut depth = 1_u32;
+    let close = text.char_indices().find(|&(at, it)| {
+        depth += u32::from(it == '<');
+        depth -= u32::from(it == '>' && !text[..at].ends_with('-'));
+        depth == 0
+    })?;
+    Some((&text[..close.0], &text[close.0 + 1..]))
+}
+
+fn without_arguments(mut name: &str) -> String {
+    let mut plain = String::new();
+    while let Some((before, rest)) = name.split_once('<') {
+        plain += before.trim_end_matches("::");
+        name = split_at_close(rest).map_or("", |it| it.1);
+    }
+    plain + name
+}
+
+/// `rdb` of `rdbSave`, `heap` of `heap_insert`, and `XLog` of `XLogWrite`.
+fn first_word(name: &str) -> &str {
+    let mut pairs = name.chars().zip(name.char_indices().skip(1));
+    let end = pairs.find(|(last, (_, next))| {
+        !next.is_alphanumeric() || last.is_lowercase() && next.is_uppercase()
+    });
+    end.map_or(name, |(_, (at, _))| &name[..at])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parts(symbol: &str) -> Option<String> {
+        let Scope { package, part, name } = scope(symbol)?;
+        Some(format!("{package} | {} | {name}", part.unwrap_or_default()))
+    }
+
+    #[test]
+    fn symbols_get_a_package_a_part_and_a_plain_name() {
+        for (symbol, expected) in [
+            ("rdbSave.constprop.0", "rdb… |  | rdbSave"),
+            ("XLogWrite", "XLog… |  | XLogWrite"),
+            ("heap_insert", "heap… |  | heap_insert"),
+            ("_ZN2db4repl3Log4syncIiEEvT_", "db::repl | db::repl::Log | db::repl::Log::sync"),
+            ("_ZN3Log4syncEv", "Log |  | Log::sync"),
+            ("_ZN2db12_GLOBAL__N_14syncEv", "db |  | db::sync"),
+            ("_ZN2db3wal4sync17h0123456789abcdefE", "db::wal |  | db::wal::sync"),
+            (
+                "_ZN53_$LT$db..Log$LT$T$GT$$u20$as$u20$core..fmt..Debug$GT$3fmt17h0123456789abcdefE",
+                "db | db::Log | db::Log::fmt",
+            ),
+        ] {
+            assert_eq!(parts(symbol).as_deref(), Some(expected));
+        }
+    }
+
+    #[test]
+    fn functions_of_standard_libraries_are_not_own() {
+        assert_eq!(parts("_ZN5boost4asio3runEv"), None);
+        let of_slice =
+            "_ZN48_$LT$$u5b$T$u5d$$u20$as$u20$core..fmt..Debug$GT$3fmt17h0123456789abcdefE";
+        assert_eq!(parts(of_slice), None);
+        assert!(!may_be_own("__libc_start_main") && !may_be_own("save.cold"));
+    }
+
+    #[test]
+    fn interpreters_are_known_with_any_version() {
+        assert!(is_interpreter("/usr/bin/python3.11".as_ref()));
+        assert!(!is_interpreter("/usr/bin/nodestore".as_ref()));
+    }
+}
