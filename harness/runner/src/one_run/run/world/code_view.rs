@@ -58,8 +58,9 @@ pub(in crate::one_run::run) fn unless_probes_disturb(
         return perform(test);
     };
     let plain = PreparedTest { code_view: None, ..test.clone() };
-    let probed = perform(test)?;
+    // A run that the end of the budget has cut differs from every other.
     let interrupts = plain.context.count_interrupts()?;
+    let probed = perform(test)?;
     let differing = || {
         (!interrupts.is_interrupted()).then_some(())?;
         let run = may_explain(&view, &probed).then(|| perform(plain.clone()).ok())??;
