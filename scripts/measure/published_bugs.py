@@ -96,7 +96,9 @@ def folder_of(package: str) -> Path:
 
 def install(version: Version) -> None:
     for package in version.packages:
-        if "=" in package:
+        if package.startswith("scripts/"):
+            command = [ROOT / package, folder_of(package)]
+        elif "=" in package:
             command = [ROOT / ".ci/conda", folder_of(package), package]
         elif "/" in package:
             command = [ROOT / ".ci/other-suite", folder_of(package), *package.split("/")]

@@ -2,6 +2,7 @@
 
 pub(crate) mod bugs;
 pub(crate) mod claim;
+pub(crate) mod hold;
 pub(crate) mod plan;
 pub(crate) mod promise;
 pub(crate) mod run_plan;

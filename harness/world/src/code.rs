@@ -17,6 +17,7 @@ pub(crate) use frames::{Frames, Position};
 pub(crate) use names::{is_interpreter, is_system_library};
 pub use view::{CodeSights, Entry, ProbedProgram, Probes, StackAtCall};
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// Largest number of functions that are read of one file.
@@ -68,6 +69,15 @@ impl Functions {
     /// Functions that the authors of the program may have written.
     pub fn own(&self) -> impl Iterator<Item = &Function> {
         self.0.iter().filter(|it| it.is_own)
+    }
+
+    /// Addresses of the own functions that have one of these names, each with its name.
+    pub(crate) fn named(&self, names: &BTreeSet<&str>) -> BTreeMap<u64, String> {
+        // Making every symbol readable would take seconds in a large program.
+        let words: BTreeSet<&str> = names.iter().map(|it| names::word_in_symbol(it)).collect();
+        let likely = self.own().filter(|it| words.iter().any(|word| it.symbol.contains(word)));
+        let named = likely.filter_map(|it| Some((it.address, it.scope()?.name)));
+        named.filter(|(_, name)| names.contains(name.as_str())).collect()
     }
 
     /// Function whose code has this address.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::{HoldSide, Nanos, NodeId};
+use tribunal_history::{Nanos, NodeId};
 
 use crate::{Divergence, HostId};
 
@@ -33,6 +33,8 @@ pub struct Ending {
     pub timing: String,
     /// Holds that took effect, in order of time.
     pub holds: Vec<HeldThread>,
+    /// Functions that holds name, and that no program of the load has.
+    pub missing_functions: Vec<String>,
     /// Latest kills and power cuts that met a native program at a sync, a rename or a send.
     pub crash_places: Vec<CrashPlace>,
     /// Times in which the world has slowed a thread on its own, in their order.
@@ -94,10 +96,8 @@ pub struct HeldThread {
     pub node: NodeId,
     /// Its id in the world.
     pub thread: i32,
-    /// Name of its system call.
-    pub call: String,
-    /// Side of the call on which it waited.
-    pub side: HoldSide,
+    /// Words for the place at which it waited, such as `before fsync`.
+    pub place: String,
     /// Time of the history at which the wait began.
     pub began: Nanos,
     /// Length of the wait. A kill or the end of the load shortens it.

@@ -101,6 +101,8 @@ pub(crate) struct World {
     timing: timing::Timing,
     branches: branches::Branches,
     holds: holds::Holds,
+    /// Whether the nodes see several processors.
+    has_processors: bool,
     scheduler: scheduler::Scheduler,
     first: Pid,
     has_controller: bool,
@@ -143,6 +145,7 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
         timing: timing::Timing::draw(setup.seed.child("timing")),
         branches: branches::Branches::new(setup.seed),
         holds: holds::Holds::default(),
+        has_processors: false,
         scheduler: scheduler::Scheduler::new(setup.seed.child("scheduler")),
         first,
         has_controller: setup.is_controller,

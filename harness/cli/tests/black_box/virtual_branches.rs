@@ -114,6 +114,18 @@ fn plans_that_agree_up_to_a_time_have_its_calls() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_nodes_see_several_processors_only_as_equipment() {
+    let counts = "{os.cpu_count(), len(os.sched_getaffinity(0)), \
+                  open('/proc/cpuinfo').read().count('vendor_id')}";
+    let Some(subject) = Subject::python(&format!("import os; assert {counts} == {{4}}")) else {
+        return;
+    };
+    assert_ne!(subject.json("run.json")["verdict"], "valid");
+    subject.run(|plan| plan["test"]["timing"]["equipment"] = json!(["processors"])).exits(0);
+}
+
+#[test]
 fn a_plan_keeps_its_disks_without_its_power_cut() {
     if !is_met("TRIBUNAL_REQUIRE_FUSE", tribunal_disk::probe_device().map_err(|it| it.what)) {
         return;

@@ -1,13 +1,12 @@
 //! Changes to the timing that a virtual world draws from the plan's seed.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Nanos, NodeId, Seed};
+use crate::{Hold, Nanos, Seed};
 
-/// Branches and holds of a virtual run. Their times are those of the history.
+/// Branches and holds of a virtual run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct WorldTiming {
@@ -23,7 +22,7 @@ pub struct WorldTiming {
     pub equipment: BTreeSet<MachinePart>,
 }
 
-/// Part of a node's machine that only some faults need.
+/// Part of a node's machine that only some runs have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum MachinePart {
@@ -33,57 +32,18 @@ pub enum MachinePart {
     WallClock,
     /// Monotonic clock of its own.
     MonotonicClock,
+    /// Several processors, so that a runtime such as Go's goes on beside a held thread.
+    Processors,
 }
 
 /// Moment from which a world draws from another seed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Branch {
-    /// Time before which the run is the one without this branch.
+    /// Time of the history before which the run is the one without this branch.
     pub at: Nanos,
     /// Source of the order of threads, of delays, of random bytes and of the disks' draws.
     pub seed: Seed,
-}
-
-/// Order to keep one thread at a system call while the others go on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Hold {
-    /// Time from which calls are counted.
-    pub at: Nanos,
-    /// Node whose calls are counted; `None` for those of all nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub node: Option<NodeId>,
-    /// Kind of the counted calls.
-    pub call: HeldCall,
-    /// Number of the call whose thread is held, from 1.
-    pub nth: u32,
-    /// Side of the call on which the thread waits.
-    pub side: HoldSide,
-    /// Length of the wait.
-    pub duration: Nanos,
-}
-
-/// Kind of system call at which a thread can be held.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum HeldCall {
-    /// Write to a file in the node's data directory.
-    Write,
-    /// `fsync`, `fdatasync` or one of their relatives.
-    Sync,
-    /// Write to a socket of TCP or UDP.
-    Send,
-}
-
-/// Side of a system call.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum HoldSide {
-    /// The call has had no effect yet.
-    Before,
-    /// The call has had its effect, but has not returned.
-    After,
 }
 
 impl WorldTiming {
@@ -120,53 +80,8 @@ impl WorldTiming {
         if self.branches.len().max(self.holds.len()) > Self::COUNT_MAX {
             return Err(format!("it has more than {} branches or holds", Self::COUNT_MAX));
         }
-        for (number, hold) in (1..).zip(&self.holds) {
-            let flaw = match hold.node {
-                Some(node) if !(1..=nodes).contains(&node.0) => {
-                    format!("names {node}, but the last node is n{nodes}")
-                }
-                _ if hold.nth == 0 => "has nth 0, but the first call is 1".to_owned(),
-                _ if hold.duration == Nanos::ZERO || hold.duration > Hold::DURATION_MAX => {
-                    format!("needs a duration above 0 and at most {}", Hold::DURATION_MAX)
-                }
-                _ => continue,
-            };
-            return Err(format!("hold {number} {flaw}"));
-        }
-        Ok(())
-    }
-}
-
-impl Hold {
-    /// Longest hold.
-    pub const DURATION_MAX: Nanos = Nanos::from_secs(60);
-    /// Longest time that a busy machine may take from a thread. More than that is a pause.
-    pub const BRIEF_MAX: Nanos = Nanos::from_millis(10);
-}
-
-impl fmt::Display for Hold {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Hold { at, node, call, nth, side, duration } = self;
-        let node = node.map_or_else(|| "any node".to_owned(), |it| it.to_string());
-        write!(f, "hold {node} for {duration} {side} {call} {nth} from {at}")
-    }
-}
-
-impl fmt::Display for HeldCall {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            HeldCall::Write => "write",
-            HeldCall::Sync => "sync",
-            HeldCall::Send => "send",
-        })
-    }
-}
-
-impl fmt::Display for HoldSide {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            HoldSide::Before => "before",
-            HoldSide::After => "after",
-        })
+        let flaw = |(number, hold): (u32, &Hold)| Some((number, hold.flaw(nodes)?));
+        let first = (1..).zip(&self.holds).find_map(flaw);
+        first.map_or(Ok(()), |(number, flaw)| Err(format!("hold {number} {flaw}")))
     }
 }

@@ -54,6 +54,14 @@ pub(super) fn scope(symbol: &str) -> Option<Scope> {
     Some(Scope { package: outer[..depth].join("::"), part, name })
 }
 
+/// Part of a readable name that its symbol also has, however that is mangled. It may be empty.
+pub(super) fn word_in_symbol(name: &str) -> &str {
+    // Operators and closures have codes instead of names.
+    let before = name.split("operator").next().and_then(|it| it.split('{').next());
+    let mut words = before.unwrap_or_default().split(|it: char| !it.is_alphanumeric() && it != '_');
+    words.rfind(|it| !it.is_empty()).filter(|it| it.is_ascii()).unwrap_or_default()
+}
+
 /// Name without parameters, generic arguments and the suffixes of compilers.
 fn readable(symbol: &str) -> String {
     if let Ok(name) = rustc_demangle::try_demangle(symbol) {

@@ -12,6 +12,8 @@ use tribunal_history::{Nanos, NodeId};
 pub struct Probes {
     /// For each program, the addresses of the functions that need no report.
     pub reached: BTreeMap<PathBuf, BTreeSet<u64>>,
+    /// Times since the start of the load, in order, from which every function is reported again.
+    pub recounts: Vec<Nanos>,
 }
 
 /// Things that a supervisor has seen of the nodes' code.
@@ -47,7 +49,7 @@ pub struct StackAtCall {
     pub stack: u64,
 }
 
-/// First entry into a function.
+/// First entry into a function, or the first after a recount.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Entry {
     /// See [`Function::address`](crate::Function::address).

@@ -1,9 +1,11 @@
-//! Holds: one thread waits at a write, a sync or a send, while the others go on.
+//! Holds: one thread waits at a write, a sync, a send or a `function`, while the others go on.
+
+mod functions;
 
 use std::collections::BTreeMap;
 
 use nix::unistd::Pid;
-use tribunal_history::{HeldCall, Hold, HoldSide, Nanos, NodeId};
+use tribunal_history::{HeldCall, Hold, HoldOrigin, HoldPlace, HoldSide, Nanos, NodeId};
 
 use super::World;
 use super::call::{Call, Handled, Outcome};
@@ -19,8 +21,11 @@ use crate::{HeldThread, HostId};
 pub(super) struct Holds {
     /// Whether the load runs, and the plan has holds.
     are_on: bool,
+    /// Holds of the plan, until the load begins.
+    planned: Vec<Hold>,
     /// Holds that have not met their call. Their `nth` counts down.
     waiting: Vec<Hold>,
+    functions: functions::FunctionHolds,
     /// Threads whose current call a hold has met, with the time to wait after it.
     met: BTreeMap<Pid, Option<Nanos>>,
     /// Threads that stand still, each with its position in the ending's list.
@@ -28,8 +33,15 @@ pub(super) struct Holds {
 }
 
 impl Holds {
-    pub(super) fn new(waiting: Vec<Hold>) -> Holds {
-        Holds { waiting, ..Holds::default() }
+    pub(super) fn new(planned: Vec<Hold>) -> Holds {
+        Holds { planned, ..Holds::default() }
+    }
+
+    fn begin_load(&mut self, now: Nanos) {
+        let timed = |it: Hold| Hold { at: it.time(now), from: HoldOrigin::History, ..it };
+        let all = std::mem::take(&mut self.planned).into_iter().map(timed);
+        let (at_functions, at_calls) = all.partition(|it| it.function().is_some());
+        (self.waiting, self.functions) = (at_calls, functions::FunctionHolds::new(at_functions));
     }
 
     #[inline]
@@ -46,8 +58,11 @@ impl World {
             // The nodes have got ready in spite of them.
             self.delays.clear();
             self.note_servers();
+            self.holds.begin_load(self.origin.history_time(self.now));
         }
-        self.holds.are_on = is_running && !self.holds.waiting.is_empty();
+        let Holds { waiting, functions, .. } = &self.holds;
+        self.holds.are_on = is_running && !(waiting.is_empty() && functions.is_empty());
+        self.plan_recounts(is_running);
         while let Some((&thread, _)) = self.holds.kept.first_key_value() {
             self.end_hold(thread);
         }
@@ -72,7 +87,7 @@ impl World {
             return handled;
         }
         let Some(duration) = self.holds.met.remove(&call.thread).flatten() else { return handled };
-        self.begin_hold(call, HoldSide::After, duration);
+        self.hold_at_call(call, HoldSide::After, duration);
         match handled {
             // The thread would run on from the kernel without another stop.
             Ok(Outcome::Pass) => self.execute_unchanged(call).map(Outcome::Return),
@@ -105,12 +120,13 @@ impl World {
         let Some(kind) = self.kind_for_holds(call) else { return false };
         let (mut before, mut after) = (None, None);
         self.holds.waiting.retain_mut(|hold| {
-            if !counts(hold, now, node) || hold.call != kind {
-                return true;
-            }
+            let side = match hold.place {
+                HoldPlace::Call(call, side) if call == kind && counts(hold, now, node) => side,
+                _ => return true,
+            };
             hold.nth = hold.nth.saturating_sub(1);
             if hold.nth == 0 {
-                let longest = if hold.side == HoldSide::Before { &mut before } else { &mut after };
+                let longest = if side == HoldSide::Before { &mut before } else { &mut after };
                 *longest = Some(hold.duration.min(Hold::DURATION_MAX)).max(*longest);
             }
             hold.nth > 0
@@ -118,7 +134,7 @@ impl World {
         if before.or(after).is_some() {
             self.holds.met.insert(call.thread, after);
         }
-        before.inspect(|it| self.begin_hold(call, HoldSide::Before, *it)).is_some()
+        before.inspect(|it| self.hold_at_call(call, HoldSide::Before, *it)).is_some()
     }
 
     fn kind_for_holds(&mut self, call: &Call) -> Option<HeldCall> {
@@ -152,17 +168,16 @@ impl World {
         }
     }
 
-    fn begin_hold(&mut self, call: &Call, side: HoldSide, duration: Nanos) {
-        self.holds.kept.insert(call.thread, self.ending.holds.len());
-        self.scheduler.agenda.insert((self.now + duration.0 as Time, Sleeper::Hold(call.thread)));
-        self.ending.holds.push(HeldThread {
-            node: NodeId(call.host.0),
-            thread: call.thread.as_raw(),
-            call: name_of(call.number),
-            side,
-            began: self.origin.history_time(self.now),
-            lasted: duration,
-        });
+    fn hold_at_call(&mut self, call: &Call, side: HoldSide, duration: Nanos) {
+        self.begin_hold(call.thread, format!("{side} {}", name_of(call.number)), duration);
+    }
+
+    fn begin_hold(&mut self, id: Pid, place: String, duration: Nanos) {
+        self.holds.kept.insert(id, self.ending.holds.len());
+        self.scheduler.agenda.insert((self.now + duration.0 as Time, Sleeper::Hold(id)));
+        let (node, began) = (NodeId(self.thread(id).host.0), self.origin.history_time(self.now));
+        let held = HeldThread { node, thread: id.as_raw(), place, began, lasted: duration };
+        self.ending.holds.push(held);
     }
 }
 

@@ -35,8 +35,12 @@ impl World {
                     self.resume_watched(id, 0);
                 }
                 Some(Stop::CallEdge) if self.passes_edge(id) => {}
-                Some(Stop::Signal(libc::SIGSEGV)) if self.passes_probe(id) => {
-                    self.resume_watched(id, 0);
+                Some(stop @ Stop::Signal(libc::SIGSEGV)) => {
+                    let Some(entered) = self.take_probe(id) else { return stop };
+                    match self.count_entry(id, &entered) {
+                        Some(hold) => return Stop::Held(hold),
+                        None => self.resume_watched(id, 0),
+                    }
                 }
                 Some(stop) => return stop,
                 None if !self.may_go_on() => break,

@@ -14,12 +14,13 @@ use super::memory::Memory;
 use super::signals::bit;
 use super::stops::{Stop, scratch};
 use super::turn::NO_CALL;
-use crate::ids::{MICROSECOND, Time};
+use crate::ids::{MICROSECOND, MILLISECOND, Time};
 use crate::sys::tracing;
 use crate::trace::mix;
 
-/// Largest number of instructions in a cycle that is recognised.
-const CYCLE_MAX: usize = 300;
+/// Largest number of instructions in a cycle that is recognised. With several processors, the
+/// scheduler of Go 1.16 has a long one.
+const CYCLE_MAX: usize = 2_000;
 /// Number of times that a cycle must repeat. A counter in memory shows only in the flags.
 const LAPS: usize = 16;
 /// Words of the `xsave` area with the registers of x87 and SSE, and with those of AVX.
@@ -34,8 +35,10 @@ pub(super) const ARITHMETIC_FLAGS: u64 = 0x8d5;
 /// Instruction that would show the flag of single steps to the program.
 const PUSHF: u8 = 0x9c;
 /// Time from another thread's turn to the next lap, and further time for each of its instructions.
-/// They bound the real time of the steps, and are at most 8 ms together.
+/// They bound the real time of the steps.
 const LAP_DELAY: (Time, Time) = (250 * MICROSECOND, 25 * MICROSECOND);
+/// Longest such time. More would be a pause.
+const LAP_DELAY_MAX: Time = 8 * MILLISECOND;
 
 /// General registers with the flags, digest of the floating-point and vector registers, and top of
 /// the stack.
@@ -117,7 +120,7 @@ impl World {
         let thread = self.thread(id);
         if let (Some(spin), None) = (&thread.spin, thread.alarm) {
             let delay = LAP_DELAY.0 + LAP_DELAY.1 * spin.cycle.len() as Time;
-            self.set_alarm(id, Some(self.now + delay));
+            self.set_alarm(id, Some(self.now + delay.min(LAP_DELAY_MAX)));
         }
     }
 
@@ -126,7 +129,8 @@ impl World {
         states.try_for_each(|state| (self.step(id)? == *state).then_some(()))
     }
 
-    fn step(&mut self, id: Pid) -> Option<State> {
+    /// Lets a thread execute one instruction. `None` if that is a call, or faults.
+    pub(super) fn step_once(&mut self, id: Pid) -> Option<()> {
         let (before, mut code) = (ptrace::getregs(id).ok()?, [0; 2]);
         Memory(id).fill(before.rip, &mut code).ok()?;
         if before.orig_rax != NO_CALL || code == SYSCALL || code[0] == PUSHF {
@@ -134,10 +138,17 @@ impl World {
         }
         // The kernel would remove the handler of such a signal if it is blocked.
         let mask = tracing::swap_signal_mask(id, !SYNCHRONOUS);
-        let stop = ptrace::step(id, None).map(|()| self.await_stop(id));
+        let mut step = || ptrace::step(id, None).map(|()| self.await_stop(id));
+        // An interrupt that came just after the thread had stopped is reported first.
+        let stop = step().and_then(|it| if it == Stop::Interrupt { step() } else { Ok(it) });
         tracing::swap_signal_mask(id, mask);
         // A fault comes again when the thread goes on.
-        (stop == Ok(Stop::Signal(libc::SIGTRAP))).then_some(())?;
+        (stop == Ok(Stop::Signal(libc::SIGTRAP))).then_some(())
+    }
+
+    fn step(&mut self, id: Pid) -> Option<State> {
+        self.lift_probe(id);
+        self.step_once(id)?;
         let it = ptrace::getregs(id).ok()?;
         let extended = tracing::extended_registers(id).ok()?;
         let vectors =

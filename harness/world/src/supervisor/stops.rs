@@ -42,6 +42,8 @@ pub(super) enum Stop {
     Ended(i32),
     /// The thread waits in the kernel for the other end of a FIFO.
     Fifo,
+    /// The thread has met the hold with this position at the entry of a function.
+    Held(usize),
     /// The world has failed while the thread ran.
     Lost,
 }

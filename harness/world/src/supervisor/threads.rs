@@ -29,6 +29,8 @@ pub(super) struct Thread {
     pub(super) is_queued: bool,
     /// Whether a fault holds the thread.
     pub(super) is_held: bool,
+    /// Whether it has not run since a hold met it at the entry of a function.
+    pub(super) was_held_at_entry: bool,
     pub(super) absence: Option<Absence>,
     /// Time of its entry in the agenda.
     pub(super) alarm: Option<Time>,
@@ -91,6 +93,7 @@ impl World {
             is_ready: false,
             is_queued: false,
             is_held: false,
+            was_held_at_entry: false,
             absence: None,
             alarm: None,
             may_have_signal: false,

@@ -50,6 +50,7 @@ impl World {
                 Stop::Child { is_vfork } => return self.adopt_child(id, is_vfork),
                 Stop::Interrupt => return self.rest_in_loop(id),
                 Stop::JobControl => return self.stop_process_of(id),
+                Stop::Held(hold) => return self.hold_at_entry(id, hold),
                 Stop::Fifo => return self.leave_in_kernel(id),
                 Stop::Exiting | Stop::Ended(_) => return self.end_process_of(id),
                 Stop::CallEdge | Stop::Exec => Continue(()),
@@ -62,6 +63,8 @@ impl World {
     }
 
     fn run_to_stop(&mut self, id: Pid, signal: i32) -> Stop {
+        self.renew_probes(id);
+        self.prepare_function_holds(id);
         let thread = self.thread(id);
         thread.last_event = None;
         let (host, cost) = (thread.host, if thread.is_controller { 0 } else { READING_COST });

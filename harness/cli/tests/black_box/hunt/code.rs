@@ -1,5 +1,7 @@
 //! The view of a hunt into native programs.
 
+mod holds;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -58,7 +58,7 @@ impl RunningHunt<'_> {
         let label = reach.map(|it| format!(", {}", candidate.label(it))).unwrap_or_default();
         if let Some(view) = &inspection.code_view {
             let has_passed = summary.status == Status::Valid;
-            self.search.learn_code(view, has_passed, inspection.reach.as_mut());
+            self.search.learn_code((&candidate, view), has_passed, inspection.reach.as_mut());
         }
         let new = inspection.reach.map_or(0, |reach| self.search.learn(candidate, reach));
         // With a point only for each round, a short hunt would seem to rise steadily.

@@ -83,7 +83,7 @@ impl Series for LiveSearch<'_, '_> {
                 // The rest of the run may have a failure that is not known yet.
                 prepared.stop_on_violation = !planned.keep_going;
                 prepared.purpose = Purpose::Search(self.hunt.position(uncounted.len()));
-                prepared.code_view = self.hunt.search.code_view();
+                prepared.code_view = self.hunt.search.code_view(&candidate, &prepared);
                 (Proposed { turn, run: Some((candidate, prepared.clone())) }, Ok(prepared))
             }
             Err(failure) => (Proposed { turn, run: None }, Err(failure)),

@@ -7,6 +7,7 @@ mod advice;
 mod candidate;
 mod cores;
 mod election_lines;
+mod held_functions;
 mod memory;
 mod menu;
 mod programs;
@@ -32,7 +33,7 @@ pub(crate) use scope::{Scope, Target};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use tribunal_history::{FaultProfile, Random, Seed, WorldTiming};
+use tribunal_history::{FaultProfile, Nanos, Random, Seed, WorldTiming};
 use tribunal_workloads::Workload;
 
 use crate::failure::{Failure, usage};
@@ -47,6 +48,8 @@ use sequences::Sequences;
 const SIMULATED_ROUND: u64 = 64;
 /// Largest number of draws for one run. A drawn value may contradict one that the user gave.
 const DRAWS_MAX: u32 = 50;
+/// One in this many bursts finds out again which functions it enters. That costs a stop for each.
+const RECOUNTS_APART: u64 = 8;
 
 /// State of a search.
 pub(crate) struct Search {
@@ -185,7 +188,8 @@ impl Search {
         let mut test = prepare(&candidate.settings(&self.given), &self.usual.context)?;
         test.is_checked_briefly = test.cluster.abilities().has_virtual_time;
         test.fitting.timeline = Some(Arc::default());
-        let WorldTiming { branches, holds, equipment } = candidate.timing.clone();
+        let WorldTiming { branches, mut holds, equipment } = candidate.timing.clone();
+        holds.retain(|it| it.function().is_none() || self.memory.code.may_probe());
         let timing = &mut test.fitting.test.timing;
         (timing.branches, timing.holds) = (branches, holds);
         timing.equipment.extend(equipment);
@@ -224,19 +228,32 @@ impl Search {
     }
 
     /// View into the nodes' code for the next run. Only worlds have one.
-    pub(crate) fn code_view(&self) -> Option<Arc<CodeView>> {
-        self.is_virtual().then(|| Arc::new(self.memory.code.view()))
+    pub(crate) fn code_view(
+        &self,
+        candidate: &Candidate,
+        test: &PreparedTest,
+    ) -> Option<Arc<CodeView>> {
+        let code = &self.memory.code;
+        let is_due = !code.held.has_recount(&test.plan.workload)
+            || candidate.seed.is_multiple_of(RECOUNTS_APART);
+        let halves = [Nanos::ZERO, Nanos(test.plan.time_limit.0 / 2)];
+        let recounts = if candidate.is_burst() && is_due { halves.into() } else { Vec::new() };
+        self.is_virtual().then(|| Arc::new(code.view(recounts)))
     }
 
     /// Takes the functions that a run has entered. If one is new, the run has reached that too.
     pub(crate) fn learn_code(
         &mut self,
-        view: &CodeView,
+        (candidate, view): (&Candidate, &CodeView),
         has_passed: bool,
         reach: Option<&mut Reach>,
     ) {
-        let new = self.memory.code.learn(view, has_passed);
-        reach.into_iter().for_each(|it| it.add_first_entry(&new));
+        let world = reach.as_ref().and_then(|it| it.world.as_ref());
+        let load = world.map(|it| it.load_began..it.load_ended).unwrap_or_default();
+        let workload =
+            candidate.flags.get("workload").map_or(self.usual.workload.name, String::as_str);
+        let new = self.memory.code.learn(view, has_passed, (workload, load));
+        reach.into_iter().for_each(|it| it.add_entries(&new));
     }
 
     /// Takes what a run has reached. Returns the number of new things.

@@ -5,7 +5,7 @@ use tribunal_history::{
     Nanos, PartitionShape, Phase, Place, PlannedKind, Targets,
 };
 
-use super::oracle::FailedRun;
+use super::oracle::{FailedRun, load_start};
 use super::roles::Hit;
 use crate::one_run::plan::CRASH_MODEL;
 use crate::one_run::run::FinishedRun;
@@ -13,6 +13,8 @@ use crate::one_run::run::FinishedRun;
 /// Largest number of faults in a sentence, and in a list.
 const SENTENCE_FAULTS_MAX: usize = 6;
 const LISTED_FAULTS_MAX: usize = 20;
+/// Largest number of holds in a sentence.
+const SENTENCE_HOLDS_MAX: usize = 2;
 /// Largest number of links that are named.
 const LINKS_MAX: usize = 4;
 
@@ -46,7 +48,10 @@ pub(super) fn needs_among(run: &FinishedRun, shown: Option<&Needed>) -> String {
     };
     match due_holds(run).as_slice() {
         [] => {}
-        [hold] => sentence += &format!(", with {}", hold_phrase(hold)),
+        holds if holds.len() <= SENTENCE_HOLDS_MAX => {
+            let phrases: Vec<_> = holds.iter().map(hold_phrase).collect();
+            sentence += &format!(", with {}", phrases.join(" and "));
+        }
         holds => sentence += &format!(", with {} holds of threads", holds.len()),
     }
     match run.trial.plan.options.get(CRASH_MODEL).filter(|_| loses_data) {
@@ -62,12 +67,13 @@ pub(super) fn needs_among(run: &FinishedRun, shown: Option<&Needed>) -> String {
 fn due_holds(run: &FinishedRun) -> Vec<Hold> {
     let load = run.trial.phases.iter().find(|span| span.phase == Phase::Load);
     let end = load.and_then(|span| span.ended).unwrap_or(Nanos::MAX);
-    run.record.test().timing.holds.iter().filter(|it| it.at < end).copied().collect()
+    let began = load_start(&run.trial.phases);
+    run.record.test().timing.holds.iter().filter(|it| it.time(began) < end).cloned().collect()
 }
 
-fn hold_phrase(Hold { node, call, side, duration, .. }: &Hold) -> String {
+fn hold_phrase(Hold { node, place, duration, .. }: &Hold) -> String {
     let node = node.map(|it| format!(" of {it}")).unwrap_or_default();
-    format!("a thread{node} held for {} {side} a {call}", brief(*duration))
+    format!("a thread{node} held for {} {place}", brief(*duration))
 }
 
 fn sequence(faults: &[(Nanos, FaultRecord)], run: &FinishedRun) -> String {
@@ -92,8 +98,8 @@ fn sequence(faults: &[(Nanos, FaultRecord)], run: &FinishedRun) -> String {
 pub(super) fn schedule_lines(run: &FinishedRun) -> Vec<String> {
     let FailedRun { faults, load, .. } = FailedRun::new(None, &run.record, &run.trial.phases);
     let holds = due_holds(run).into_iter().take(LISTED_FAULTS_MAX);
-    let holds =
-        holds.map(|it| format!("  at {:>7}   {}", brief(it.at.since(load)), hold_phrase(&it)));
+    let holds = holds
+        .map(|it| format!("  at {:>7}   {}", brief(it.time(load).since(load)), hold_phrase(&it)));
     let line = |(start, fault): &(Nanos, FaultRecord)| {
         format!("  at {:>7}   fault {}: {}", brief(*start), fault.planned.id, phrase(fault, run))
     };

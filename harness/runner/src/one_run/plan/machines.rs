@@ -166,7 +166,9 @@ impl PreparedTest {
     pub(crate) fn machines(&self) -> Result<Option<MachineOptions>, Failure> {
         let Some(programs) = self.system.programs() else { return Ok(None) };
         let mut kinds = self.needed_kinds();
-        kinds.extend(self.test().timing.equipment.iter().copied().map(world_timing::fault_of));
+        kinds.extend(
+            self.test().timing.equipment.iter().copied().filter_map(world_timing::fault_of),
+        );
         // In other runs, a folder may use the names of these options for its own ends.
         let has_disk = kinds.iter().copied().any(MachineOptions::is_of_disk);
         let disk = if has_disk { self.disk_options()? } else { DiskOptions::default() };

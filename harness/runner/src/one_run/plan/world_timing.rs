@@ -22,7 +22,8 @@ pub(super) fn add(sources: &SettingSources<'_>, test: &mut PreparedTest) -> Resu
     })?;
     timing.equipment.extend(test.needed_kinds().into_iter().filter_map(part_for));
     timing.equipment.retain(|part| {
-        test.system.programs().is_none_or(|it| test.lack(it, fault_of(*part)).is_none())
+        let needed = test.system.programs().zip(fault_of(*part));
+        needed.is_none_or(|(programs, fault)| test.lack(programs, fault).is_none())
     });
     test.fitting.test.timing = timing;
     Ok(())
@@ -38,13 +39,14 @@ fn part_for(kind: FaultKind) -> Option<MachinePart> {
     }
 }
 
-/// A fault that needs this part.
-pub(super) const fn fault_of(part: MachinePart) -> FaultKind {
-    match part {
+/// A fault that needs this part, if one does.
+pub(super) const fn fault_of(part: MachinePart) -> Option<FaultKind> {
+    Some(match part {
+        MachinePart::Processors => return None,
         MachinePart::Disk => FaultKind::Power,
         MachinePart::WallClock => FaultKind::ClockJump { clock: ClockKind::Wall, by_ns: 1 },
         MachinePart::MonotonicClock => {
             FaultKind::ClockJump { clock: ClockKind::Monotonic, by_ns: 1 }
         }
-    }
+    })
 }

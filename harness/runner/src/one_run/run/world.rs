@@ -14,15 +14,16 @@ mod holds;
 mod inputs;
 mod named_files;
 mod outside;
+mod probe_check;
 mod second_run;
 mod sights;
 mod stopped_run;
 mod surroundings;
 mod usage;
 
-pub(super) use code_view::unless_probes_disturb;
 pub use controller::{CONTROLLER_COMMAND, run_controller};
 pub(super) use exact::begin_as_stored;
+pub(super) use probe_check::unless_probes_disturb;
 pub(crate) use second_run::{SecondRun, WorldFile};
 pub(crate) use stopped_run::Look;
 

@@ -10,6 +10,8 @@ use crate::supervisor::call::{Call, DONE, Handled, Outcome};
 use crate::supervisor::memory::Buffers;
 
 pub(super) const MEMORY: u64 = 4 << 30;
+/// Number of processors of a node that has several.
+const PROCESSORS: u32 = 4;
 /// Number of random bytes that one call gets.
 const RANDOM_MAX: usize = 32 << 20;
 /// Size of each text in a `utsname`; the second is the host's name.
@@ -52,6 +54,11 @@ impl World {
         call.memory.write_words(call.args[0], &info).and(DONE)
     }
 
+    /// Number of processors that the caller sees. Its threads still run one at a time.
+    pub(super) fn processors_of(&self, call: &Call) -> u32 {
+        if self.has_processors && call.host.node().is_some() { PROCESSORS } else { 1 }
+    }
+
     /// The seed schedules the threads, so wishes have no effect.
     pub(super) fn scheduling(&mut self, call: &Call) -> Handled {
         match call.number {
@@ -61,7 +68,8 @@ impl World {
             }
             libc::SYS_sched_getaffinity if call.int(1) < 8 => Err(Errno::EINVAL),
             libc::SYS_sched_getaffinity => {
-                call.memory.write_words(call.args[2], &[1]).map(|()| Outcome::Return(8))
+                let mask = (1 << self.processors_of(call)) - 1;
+                call.memory.write_words(call.args[2], &[mask]).map(|()| Outcome::Return(8))
             }
             libc::SYS_getpriority => Ok(Outcome::Return(USUAL_PRIORITY)),
             _ => DONE,

@@ -25,8 +25,9 @@ impl World {
         call: &Call,
         path: &str,
     ) -> Option<String> {
+        let processors = self.processors_of(call);
         if let Some(name) = path.strip_prefix("/sys/") {
-            return device_file(name, path);
+            return device_file(name, path, processors);
         }
         let now = self.node_time(call.host, Clock::Monotonic);
         let (uptime, ticks) = (now / SECOND, now % SECOND / CLOCK_TICK);
@@ -35,7 +36,9 @@ impl World {
         Some(match path.strip_prefix("/proc/")? {
             "stat" => {
                 let times = format!("1 0 1 {uptime}00 0 0 0 0 0 0");
-                format!("cpu  {times}\ncpu0 {times}\nctxt 1\nbtime {booted}\nprocesses 1\n")
+                let each = (0..processors).map(|it| format!("cpu{it} {times}\n"));
+                let each = each.collect::<Vec<_>>().concat();
+                format!("cpu  {times}\n{each}ctxt 1\nbtime {booted}\nprocesses 1\n")
             }
             "uptime" => format!("{uptime}.{ticks:02} {uptime}.{ticks:02}\n"),
             "loadavg" => "0.00 0.00 0.00 1/1 1\n".to_owned(),
@@ -45,9 +48,9 @@ impl World {
                 _ => (!name.starts_with("Huge")).then(|| "0 kB".to_owned()),
             }),
             "cpuinfo" => {
-                let speed =
-                    |name: &str| matches!(name, "cpu MHz" | "bogomips").then(|| "2000.00".into());
-                replace_fields(read(path)?.split("\n\n").next()?, speed) + "\n"
+                let real = read(path)?;
+                let first = real.split("\n\n").next()?;
+                (0..processors).map(|number| processor_info(first, number)).collect()
             }
             "diskstats" | "locks" | "cgroups" => String::new(),
             "vmstat" | "interrupts" | "softirqs" | "schedstat" | "zoneinfo" | "sys/fs/file-nr"
@@ -64,12 +67,12 @@ impl World {
                     let rows = self.socket_rows(call.host, name)?;
                     read(path)? + &rows
                 }
-                None => return self.process_file(path),
+                None => return self.process_file(path, processors),
             },
         })
     }
 
-    fn process_file(&mut self, path: &str) -> Option<String> {
+    fn process_file(&mut self, path: &str, processors: u32) -> Option<String> {
         let mut parts = path.rsplit('/');
         let (name, id) = (parts.next()?, Pid::from_raw(parts.next()?.parse().ok()?));
         let process = self.threads.get(&id).map(|it| &self.processes[&it.process]);
@@ -110,9 +113,10 @@ impl World {
                 "State" => state.map(str::to_owned),
                 "VmPeak" | "VmSize" => Some(format!("{} kB", mapped * 4)),
                 "VmHWM" | "VmRSS" | "RssAnon" => Some(format!("{} kB", resident * 4)),
-                "Cpus_allowed" => Some("1".to_owned()),
+                "Cpus_allowed" => Some(format!("{:x}", (1 << processors) - 1)),
+                "Cpus_allowed_list" => Some(numbers_of(processors)),
                 "SigQ" => Some("0/1024".to_owned()),
-                "TracerPid" | "Cpus_allowed_list" | "FDSize" => Some("0".to_owned()),
+                "TracerPid" | "FDSize" => Some("0".to_owned()),
                 _ if name.ends_with("ctxt_switches") => Some("0".to_owned()),
                 _ => (name.starts_with("Vm") || name.starts_with("Rss")).then(|| "0 kB".to_owned()),
             }),
@@ -126,10 +130,32 @@ impl World {
     }
 }
 
-fn device_file(name: &str, path: &str) -> Option<String> {
-    let processors = name.strip_prefix("devices/system/cpu/");
-    if matches!(processors, Some("online" | "possible" | "present")) {
-        return Some("0\n".to_owned());
+/// Entry of `/proc/cpuinfo` for the processor with this number.
+fn processor_info(real: &str, number: u32) -> String {
+    let value_of = |name: &str| match name {
+        "cpu MHz" | "bogomips" => Some("2000.00".to_owned()),
+        "processor" | "core id" if number > 0 => Some(number.to_string()),
+        _ => None,
+    };
+    replace_fields(real, value_of) + "\n"
+}
+
+/// Numbers of this many processors, as the kernel lists them.
+fn numbers_of(processors: u32) -> String {
+    if processors == 1 { "0".to_owned() } else { format!("0-{}", processors - 1) }
+}
+
+fn device_file(name: &str, path: &str, processors: u32) -> Option<String> {
+    if matches!(name.strip_prefix("devices/system/cpu/"), Some("online" | "possible" | "present")) {
+        return Some(numbers_of(processors) + "\n");
+    }
+    // Runtimes use fewer processors if the real machine has a quota.
+    if processors > 1 && name.starts_with("fs/cgroup/") {
+        match name.rsplit('/').next()? {
+            "cpu.max" => return Some("max 100000\n".to_owned()),
+            "cpu.cfs_quota_us" => return Some("-1\n".to_owned()),
+            _ => {}
+        }
     }
     let counters = ["stat", ".current", ".pressure", ".events", "usage", "usage_in_bytes", "_freq"];
     counters

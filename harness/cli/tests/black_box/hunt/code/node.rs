@@ -53,6 +53,9 @@ fn main() {
         _ => {}
     }
     for (count, line) in (0..).zip(stdin().lines().map(Result::unwrap)) {
+        if habit == "checks-as-it-serves" {
+            assert_ne!(unsafe { *(ids::next as *const u8) }, 0xf4);
+        }
         let [from, to, kind, number] = ["src", "dest", "type", "msg_id"].map(|it| field(&line, it));
         let (kind, id) = (kind.trim_matches('"'), ids::next(count, habit == "repeats"));
         let body = format!(r#""type":"{kind}_ok","in_reply_to":{number},"id":{id}"#);

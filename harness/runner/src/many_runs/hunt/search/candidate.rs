@@ -14,6 +14,9 @@ use crate::released::schedule_file::WrittenSchedule;
 pub(super) const LOAD: &str = "load";
 /// Its value for a storm in unmodified programs.
 pub(super) const STORM_LOAD: &str = "storm";
+/// Its values for the bursts of requests without faults: with few holds, and with many at functions.
+pub(super) const RACES_LOAD: &str = "races";
+pub(super) const THREADS_LOAD: &str = "threads";
 /// Its value for a run that repeats another up to a site.
 pub(super) const SITE_LOAD: &str = "site";
 
@@ -44,6 +47,9 @@ pub(crate) struct Candidate {
     /// Point up to which a world should repeat the run that this one varies.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) origin: Option<Point>,
+    /// Some functions that no run had entered before this one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) new_functions: Vec<String>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -73,6 +79,10 @@ impl Candidate {
 
     pub(super) fn is_storm(&self) -> bool {
         self.flags.get(LOAD).is_some_and(|it| it == STORM_LOAD)
+    }
+
+    pub(super) fn is_burst(&self) -> bool {
+        self.flags.get(LOAD).is_some_and(|it| it == RACES_LOAD || it == THREADS_LOAD)
     }
 
     /// Whether faults can be added. A run that fits its faults has no schedule beforehand.

@@ -119,7 +119,7 @@ fn draw_within(search: &Search, tries: u32, random: &mut Random) -> Result<Candi
         source.add_nemesis(&mut candidate, item);
     }
     if search.is_virtual() {
-        timing::add_holds(&mut candidate, Nanos::ZERO, &mut source);
+        timing::add_holds(&mut candidate, &mut source);
     }
     Ok(candidate)
 }

@@ -180,6 +180,10 @@ impl Memory {
             (candidate.load_began, candidate.timing.equipment) =
                 (world.load_began, world.equipment);
             self.election_lines.add(world.election_lines);
+            candidate.new_functions = world.new_functions;
+            if !candidate.is_varied {
+                self.code.held.count(&candidate.timing.holds);
+            }
             // A run that served too little would do so again.
             if !is_unknown {
                 self.sites.learn(&candidate, cost, world.sites);

@@ -10,11 +10,11 @@ use tribunal_history::{
     Action, Digest, FaultFamily, FaultId, LogPosition, MachinePart, Nanos, NodeId, Phase, Record,
     Trial, Verdict,
 };
-use tribunal_world::Entry;
 
 use super::election_lines::ElectionLines;
 use super::memory::KnownEvent;
 use super::programs::MeasuredTimes;
+use super::reached_code::NewEntry;
 use super::sites::SeenSites;
 use crate::one_run::plan::PreparedTest;
 
@@ -26,6 +26,8 @@ pub(super) const THINGS_OF_SORT: usize = 1 << 16;
 pub(super) const THINGS: usize = (SORTS.len() + 1) * THINGS_OF_SORT;
 /// Number of a node's events after a heal that count as following the fault.
 const AFTER_HEAL: u8 = 3;
+/// Largest number of the functions that a run was the first to enter whose names are kept with it.
+const NEW_FUNCTIONS_MAX: usize = 12;
 
 #[derive(Clone, Copy)]
 enum ThingSort {
@@ -80,6 +82,8 @@ pub(super) struct WorldReach {
     pub(super) load_ended: Nanos,
     /// First moment of the load at which a node entered a function that no run had entered.
     pub(super) first_entry: Option<Point>,
+    /// Names of some of these functions.
+    pub(super) new_functions: Vec<String>,
     pub(super) election_lines: ElectionLines,
     pub(super) sites: SeenSites,
     pub(super) equipment: BTreeSet<MachinePart>,
@@ -145,6 +149,7 @@ impl Reach {
                 load_began: load.began,
                 load_ended: span.1,
                 first_entry: None,
+                new_functions: Vec::new(),
                 election_lines: ElectionLines::of(timeline, span),
                 // A fault that waits for a sync would give the run other disks.
                 sites: if equipment.contains(&MachinePart::Disk) {
@@ -170,17 +175,18 @@ impl Reach {
         self.points.splice(..0, assertion_points(assertions, load.began, load.ended));
     }
 
-    /// Adds the earliest of these entries that lies in the load.
-    pub(super) fn add_first_entry(&mut self, entries: &[Entry]) {
+    /// Adds the earliest of these entries as a point.
+    pub(super) fn add_entries(&mut self, entries: &[NewEntry]) {
         let Some(world) = &mut self.world else { return };
-        let in_load =
-            entries.iter().filter(|it| (world.load_began..world.load_ended).contains(&it.time));
-        world.first_entry = in_load.min_by_key(|it| it.time).and_then(|entry| {
-            let mut pass = Pass::new(Vec::new());
-            (pass.here.time, pass.here.node) = (entry.time.since(world.load_began), entry.node);
-            pass.add(ThingSort::Entry, &[entry.address]);
-            pass.points.pop()
-        });
+        let some = entries.iter().step_by(entries.len().div_ceil(NEW_FUNCTIONS_MAX).max(1));
+        world.new_functions = some.filter_map(|it| it.name.clone()).collect();
+        world.first_entry =
+            entries.iter().map(|it| it.entry).min_by_key(|it| it.time).and_then(|entry| {
+                let mut pass = Pass::new(Vec::new());
+                (pass.here.time, pass.here.node) = (entry.time.since(world.load_began), entry.node);
+                pass.add(ThingSort::Entry, &[entry.address]);
+                pass.points.pop()
+            });
     }
 
     /// Takes the system calls of a world as its cost.

@@ -1,13 +1,16 @@
 //! Functions that the runs of a hunt have entered in the nodes' native programs.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::Nanos;
 use tribunal_reports::hunt::{CodePart, ProgramReach};
 use tribunal_world::{CodeSights, Entry, Functions, ProbedProgram, Probes, Scope};
 
+use super::held_functions::{Frequency, HeldFunctions};
 use crate::one_run::plan::CodeView;
 use crate::one_run::store::programs::digest_of;
 
@@ -20,8 +23,16 @@ const UNENTERED_MAX: usize = 15;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct ReachedCode {
     programs: BTreeMap<PathBuf, Program>,
+    #[serde(default)]
+    pub(super) held: HeldFunctions,
     #[serde(skip)]
     probing: Probing,
+}
+
+/// Entry of a load into a function that no run had entered.
+pub(super) struct NewEntry {
+    pub(super) entry: Entry,
+    pub(super) name: Option<String>,
 }
 
 /// Experience of the present hunt with probes.
@@ -56,25 +67,42 @@ impl ReachedCode {
 
     /// Forgets the programs whose files have changed, because their addresses have too.
     pub(super) fn forget_changed(&mut self) {
-        self.programs.retain(|path, it| it.is_at(path));
+        self.keep_programs(|path, it| it.is_at(path));
     }
 
-    /// View for the next run.
-    pub(super) fn view(&self) -> CodeView {
+    fn keep_programs(&mut self, is_kept: impl Fn(&Path, &Program) -> bool) {
+        let before = self.programs.len();
+        self.programs.retain(|path, it| is_kept(path, it));
+        if self.programs.len() < before {
+            self.held = HeldFunctions::default();
+        }
+    }
+
+    /// False once a program or the kernel has ruled out probes.
+    pub(super) fn may_probe(&self) -> bool {
+        self.probing <= Probing::Trusted
+    }
+
+    /// View for the next run, which counts the functions again at these times of its load.
+    pub(super) fn view(&self, recounts: Vec<Nanos>) -> CodeView {
         let reached = self.programs.iter().map(|(path, it)| (path.clone(), it.reached.clone()));
-        let probes =
-            (self.probing <= Probing::Trusted).then(|| Probes { reached: reached.collect() });
+        let probes = self.may_probe().then(|| Probes { reached: reached.collect(), recounts });
         CodeView::new(probes, self.probing == Probing::Trusted)
     }
 
-    /// Takes the view of a run, and returns its entries into functions that no run had entered.
-    pub(super) fn learn(&mut self, view: &CodeView, has_passed: bool) -> Vec<Entry> {
+    /// Takes the view of a run with this workload and this load, if it had one.
+    pub(super) fn learn(
+        &mut self,
+        view: &CodeView,
+        has_passed: bool,
+        (workload, load): (&str, Range<Nanos>),
+    ) -> Vec<NewEntry> {
         let Some(CodeSights { programs, is_refused, .. }) = view.sights.get() else {
             return Vec::new();
         };
         if self.probing == Probing::Untried && !programs.is_empty() {
             // The folder may name another program than in earlier hunts.
-            self.programs.retain(|path, _| programs.contains_key(path));
+            self.keep_programs(|path, _| programs.contains_key(path));
         }
         self.probing = self.probing.max(match () {
             () if view.has_disturbed() => Probing::Disturbs,
@@ -83,23 +111,38 @@ impl ReachedCode {
             () if programs.is_empty() => Probing::Untried,
             () => Probing::Tried,
         });
-        if self.probing > Probing::Trusted {
-            self.programs.clear();
+        if !self.may_probe() {
+            self.keep_programs(|_, _| false);
             return Vec::new();
         }
-        let mut new = Vec::new();
+        let (mut new, mut all) = (Vec::new(), Vec::new());
         for (path, ProbedProgram { name, entries }) in programs {
             if !self.programs.contains_key(path) && self.programs.len() < PROGRAMS_MAX {
                 self.programs.extend(Program::at(path, name).map(|it| (path.clone(), it)));
             }
             let Some(program) = self.programs.get_mut(path) else { continue };
-            new.extend(entries.iter().filter(|it| program.reached.insert(it.address)));
+            let names = program.names(path, entries);
+            for entry in entries {
+                let (is_new, name) =
+                    (program.reached.insert(entry.address), names.get(&entry.address));
+                if load.contains(&entry.time) {
+                    all.extend(name.map(|it| (entry.time.since(load.start), it.clone())));
+                    new.extend(is_new.then(|| NewEntry { entry: *entry, name: name.cloned() }));
+                }
+            }
+        }
+        new.iter().flat_map(|it| &it.name).for_each(|it| self.held.add(it, Frequency::Rare));
+        if let Some(&middle) = view.probes.as_ref().and_then(|it| it.recounts.last()) {
+            let half = |is_first| all.iter().filter(move |it| (it.0 < middle) == is_first);
+            let halves = [true, false].map(|it| half(it).map(|it| it.1.as_str()).collect());
+            self.held.add_recount(workload, halves);
         }
         new
     }
 
     /// Adds what another shard has reached in the same files.
     pub(super) fn absorb(&mut self, other: ReachedCode) {
+        self.held.absorb(other.held);
         for (path, theirs) in other.programs {
             let has_room = self.programs.len() < PROGRAMS_MAX;
             match self.programs.get_mut(&path) {
@@ -156,6 +199,13 @@ impl Program {
             own.sort_unstable();
             own.into()
         })
+    }
+
+    /// Names of the entered functions, by their addresses.
+    fn names(&self, path: &Path, entries: &[Entry]) -> BTreeMap<u64, String> {
+        let entered: BTreeSet<u64> = entries.iter().map(|it| it.address).collect();
+        let named = self.functions(path).iter().filter(|it| entered.contains(&it.1));
+        named.map(|(scope, address)| (*address, scope.name.clone())).collect()
     }
 
     fn summary(&self, path: &Path) -> ProgramReach {

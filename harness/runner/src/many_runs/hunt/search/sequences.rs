@@ -8,6 +8,7 @@ use tribunal_history::{
 use tribunal_nemesis::{FaultTimes, GenerateOptions, SequenceBuilder};
 use tribunal_sim::{Conditions, Delay};
 
+use super::held_functions::HeldFunctions;
 use super::menu::{Item, has_nodes_for, members, weighted};
 use super::reach::Point;
 use super::{Candidate, Memory, Search, Target, one_of};
@@ -180,6 +181,11 @@ impl<'a> Sequences<'a> {
     /// Whether threads or messages may be late by seconds. No promise about time allows for that.
     pub(super) fn may_lag(&self) -> bool {
         self.test.claim().rungs.iter().all(|it| !is_doubted_after_hold(it.promise))
+    }
+
+    /// Functions at which threads can be held.
+    pub(super) const fn functions(&self) -> &'a HeldFunctions {
+        &self.memory.code.held
     }
 
     /// Nodes that faults may choose.

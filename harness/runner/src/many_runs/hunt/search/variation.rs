@@ -60,7 +60,7 @@ pub(super) fn keep_until(candidate: &mut Candidate, time: Nanos) {
     let waiting = waiting_by(candidate, time);
     candidate.steps.retain(|step| step.began <= time || waiting.contains(&step.fault.id));
     let end = candidate.load_began + time;
-    candidate.timing.holds.retain(|hold| hold.at <= end);
+    candidate.timing.holds.retain(|hold| hold.time(candidate.load_began) <= end);
     candidate.timing.branches.retain(|branch| branch.at <= end);
 }
 

@@ -1,6 +1,6 @@
 //! Steps for a run in a virtual world, and the several tries of each.
 
-use tribunal_history::{FaultId, FaultSpec, Hold, Nanos, RunPlan, Seed};
+use tribunal_history::{FaultId, FaultSpec, Hold, MachinePart, Nanos, RunPlan, Seed};
 
 use super::edits::{self, rounded_up};
 use super::steps::{self, ScheduleStep};
@@ -66,7 +66,7 @@ pub(super) fn details(plan: &RunPlan, failed: &FailedRun) -> Vec<WorldStep> {
     let mut all = vec![WorldStep::Cut, WorldStep::Schedule(ScheduleStep::FewerClients)];
     all.extend([4, 2].map(WorldStep::LowerRate));
     all.extend(steps::by_gain(plan, failed).into_iter().map(WorldStep::Schedule));
-    all.extend(plan.timing.holds.iter().copied().map(WorldStep::HalvedHold));
+    all.extend(plan.timing.holds.iter().cloned().map(WorldStep::HalvedHold));
     all
 }
 
@@ -77,7 +77,7 @@ pub(super) fn last_steps(plan: &RunPlan, _: &FailedRun) -> Vec<WorldStep> {
 }
 
 /// All items together, then halves, quarters and so on, the last first.
-fn parts<T: Copy>(items: &[T]) -> impl Iterator<Item = Vec<T>> {
+fn parts<T: Clone>(items: &[T]) -> impl Iterator<Item = Vec<T>> {
     let halved = |size: &usize| (*size > 1).then(|| size.div_ceil(2));
     let sizes = std::iter::successors(Some(items.len().max(1)), halved);
     sizes.flat_map(|size| items.rchunks(size).map(<[T]>::to_vec))
@@ -106,7 +106,7 @@ impl WorldStep {
                 let Some(at) = failed.at else { return next };
                 let has_begun = |id| failed.fault(id).is_some_and(|(start, _)| *start <= at);
                 edits::keep_faults(&mut next, &has_begun, failed);
-                next.timing.holds.retain(|it| it.at <= failed.load + at);
+                next.timing.holds.retain(|it| it.time(failed.load) <= failed.load + at);
                 next.timing.branches.retain(|it| it.at <= failed.load + at);
                 match self {
                     WorldStep::Cut => edits::end_after(&mut next, at),
@@ -176,7 +176,8 @@ impl WorldStep {
 pub(super) fn for_any_timing(plan: &RunPlan, failed: &FailedRun) -> RunPlan {
     let mut plan = plan.clone();
     plan.timing.branches.clear();
-    plan.timing.equipment.clear();
+    // Faults bring back their own parts.
+    plan.timing.equipment.retain(|it| *it == MachinePart::Processors);
     edits::aim_at_roles(&mut plan, failed);
     plan
 }
@@ -193,7 +194,8 @@ fn move_holds(next: &mut RunPlan, before: &RunPlan, failed: &FailedRun) {
         Some((failed.load + old.start()?, failed.load + fault.start()?))
     });
     for hold in &mut next.timing.holds {
-        if let Some((old, new)) = starts.clone().min_by_key(|(old, _)| old.0.abs_diff(hold.at.0)) {
+        let time = hold.time(failed.load);
+        if let Some((old, new)) = starts.clone().min_by_key(|(old, _)| old.0.abs_diff(time.0)) {
             hold.at = (hold.at + new).since(old);
         }
     }
@@ -218,5 +220,6 @@ fn first_change(before: &RunPlan, next: &RunPlan, failed: &FailedRun) -> Nanos {
     });
     let [had, has] = [&before.timing.holds, &next.timing.holds];
     let holds = had.iter().chain(has).filter(|it| had.contains(it) != has.contains(it));
-    faults.chain(holds.map(|it| it.at.since(failed.load))).fold(new.time_limit, Nanos::min)
+    let holds = holds.map(|it| it.time(failed.load).since(failed.load));
+    faults.chain(holds).fold(new.time_limit, Nanos::min)
 }

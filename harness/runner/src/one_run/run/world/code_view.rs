@@ -1,16 +1,13 @@
-//! View into the code of a run's programs, and the check that its probes decide no verdict.
+//! View into the code of a run's programs.
 
 use std::fs;
 use std::path::PathBuf;
 
 use tribunal_engine::RunFolder;
-use tribunal_history::{Check, Digest, FaultFamily, FaultRecord, GateKind, Status, View};
+use tribunal_history::{Check, FaultFamily, FaultRecord, GateKind};
 use tribunal_world::CrashPlace;
 
-use super::WorldFile;
-use crate::failure::Failure;
-use crate::one_run::plan::{CodeView, PreparedTest};
-use crate::one_run::run::FinishedRun;
+use crate::one_run::plan::CodeView;
 
 /// File in the run's folder, while its world runs.
 const FILE: &str = "code-view.json";
@@ -29,62 +26,6 @@ pub(super) fn take_answer(view: &CodeView, folder: &RunFolder) {
         view.sights.get_or_init(|| sights);
     }
     let _ = fs::remove_file(path);
-}
-
-/// Whether the probes could be the reason for the result of this run.
-fn may_explain(view: &CodeView, run: &FinishedRun) -> bool {
-    let repetition = run.trial.health_row(GateKind::RepeatsExactly);
-    let has_failed = match run.result().status(View::APART_IN_BATCH) {
-        Status::Interrupted => false,
-        // A second run has no probes.
-        _ if repetition.is_some_and(|it| it.passed == Some(true)) => false,
-        Status::Valid => repetition.is_some(),
-        Status::Unknown => repetition.is_some() || !view.is_trusted,
-        _ => true,
-    };
-    has_failed && view.sights.get().is_none_or(|it| it.has_probes)
-}
-
-/// Performs a test. If it fails only with its probes, as a program does that checks its own code,
-/// returns a run without them.
-///
-/// # Errors
-/// Those of `perform`.
-pub(in crate::one_run::run) fn unless_probes_disturb(
-    test: PreparedTest,
-    perform: &dyn Fn(PreparedTest) -> Result<FinishedRun, Failure>,
-) -> Result<FinishedRun, Failure> {
-    let Some(view) = test.code_view.clone().filter(|it| it.probes.is_some()) else {
-        return perform(test);
-    };
-    let plain = PreparedTest { code_view: None, ..test.clone() };
-    // A run that the end of the budget has cut differs from every other.
-    let interrupts = plain.context.count_interrupts()?;
-    let probed = perform(test)?;
-    let differing = || {
-        (!interrupts.is_interrupted()).then_some(())?;
-        let run = may_explain(&view, &probed).then(|| perform(plain.clone()).ok())??;
-        if calls(&run).is_none() || calls(&run) == calls(&probed) {
-            run.discard(&plain.context);
-            return None;
-        }
-        Some(run)
-    };
-    let Some(first) = differing() else { return Ok(probed) };
-    // A system that never repeats would otherwise lose a real failure here.
-    let second = differing();
-    let is_cause = second.as_ref().is_some_and(|it| calls(it) == calls(&first));
-    if is_cause {
-        view.note_disturbance();
-    }
-    let (kept, other) = if is_cause { (first, probed) } else { (probed, first) };
-    second.iter().chain([&other]).for_each(|it| it.discard(&plain.context));
-    Ok(kept)
-}
-
-/// `None` if the run's world did not reach its end.
-fn calls(run: &FinishedRun) -> Option<(u64, Digest)> {
-    WorldFile::in_folder(&run.folder).map(|it| it.calls_and_trace())
 }
 
 /// Row that names the functions in which the last kills and power cuts met their nodes.

@@ -1,21 +1,23 @@
 //! Branches, holds and delays in the report, and those that count as pauses.
 
 use tribunal_engine::{RunFolder, RunOutput};
-use tribunal_history::{GateKind, Hold, Nanos, NodeId, WorldTiming};
+use tribunal_history::{GateKind, Hold, Nanos, NodeId};
 use tribunal_world::{Delay, DelayCause, Ending, HeldThread};
+
+use crate::one_run::plan::{PreparedTest, Purpose};
 
 /// Largest number of branches, and of holds, that the report names.
 const NAMED_MAX: usize = 6;
-/// Brief holds count as a pause if those of one such window add up to more than [`SUM_MAX`].
+/// Time over which brief holds are added up.
 const WINDOW: Nanos = Nanos::from_secs(1);
-const SUM_MAX: Nanos = Nanos::from_millis(100);
 
 pub(super) fn note(
-    timing: &WorldTiming,
-    Ending { holds: held, delays, .. }: &Ending,
+    test: &PreparedTest,
+    Ending { holds: held, delays, missing_functions, .. }: &Ending,
     folder: &RunFolder,
     output: &mut RunOutput,
 ) {
+    let timing = &test.test().timing;
     if !timing.branches.is_empty() {
         let texts = timing.branches.iter().map(|it| format!("seed {} from {}", it.seed, it.at));
         output.facts.push(("branches".into(), listed(texts)));
@@ -23,15 +25,25 @@ pub(super) fn note(
     if timing.holds.is_empty() && delays.is_empty() {
         return;
     }
-    let texts = held.iter().map(|HeldThread { node, thread, call, side, began, lasted }| {
+    let texts = held.iter().map(|HeldThread { node, thread, place, began, lasted }| {
         let began = began.as_secs_f64();
-        format!("thread {thread} of {node} for {lasted} {side} {call} at {began:.6} s")
+        format!("thread {thread} of {node} for {lasted} {place} at {began:.6} s")
     });
     let texts = Vec::from_iter(delays.iter().map(delay_text).chain(texts));
     output.health.push(GateKind::Holds.row(match texts[..] {
-        [] => "none, because no hold met its call during the load".to_owned(),
+        [] => "none, because no hold met its place during the load".to_owned(),
         _ => listed(texts.into_iter()),
     }));
+    // A hunt has its names from other runs, which may have started other programs.
+    if !missing_functions.is_empty()
+        && !matches!(test.purpose, Purpose::Search(_) | Purpose::Try(_))
+    {
+        let figure = format!("no program has {}", listed(missing_functions.iter().cloned()));
+        let remedy =
+            "correct or remove these holds; a compiler may have inlined or stripped the function";
+        let gate = GateKind::Other("functions of holds exist".into());
+        output.summary.gates.push(gate.check(false, figure, remedy));
+    }
     let mut all = pauses(held);
     all.extend(delays.iter().map(|it| (it.node, it.began, it.lasted)));
     // Without the file a hold could accuse the system, so the run then gets no verdict.
@@ -63,7 +75,7 @@ fn pauses(held: &[HeldThread]) -> Vec<(Option<NodeId>, Nanos, Nanos)> {
         let near = held[position..].iter().take_while(|it| it.began < first.began + WINDOW);
         let sum = Nanos(near.clone().map(|it| it.lasted.0).sum());
         let own = Nanos(near.filter(|it| it.node == first.node).map(|it| it.lasted.0).sum());
-        let is_pause = first.lasted > Hold::BRIEF_MAX || sum > SUM_MAX;
+        let is_pause = first.lasted > Hold::BRIEF_MAX || sum > Hold::BRIEF_SUM_MAX;
         is_pause.then_some((Some(first.node), first.began, own))
     };
     held.iter().enumerate().filter_map(pause).collect()
@@ -71,8 +83,6 @@ fn pauses(held: &[HeldThread]) -> Vec<(Option<NodeId>, Nanos, Nanos)> {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_history::HoldSide;
-
     use super::*;
 
     #[test]
@@ -81,8 +91,7 @@ mod tests {
             let held = (0..count).map(|number: u64| HeldThread {
                 node: NodeId(1),
                 thread: 7,
-                call: "fsync".into(),
-                side: HoldSide::Before,
+                place: "before fsync".into(),
                 began: Nanos::from_millis(500 + number * interval),
                 lasted: Nanos::from_millis(length),
             });
@@ -99,8 +108,7 @@ mod tests {
         let held = [1, 2].map(|node| HeldThread {
             node: NodeId(node),
             thread: 7,
-            call: "fsync".into(),
-            side: HoldSide::Before,
+            place: "before fsync".into(),
             began: Nanos::ZERO,
             lasted,
         });

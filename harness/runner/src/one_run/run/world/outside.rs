@@ -93,7 +93,7 @@ impl Launch<'_> {
         gaps::note(&ending.gaps, self.folder, &mut output);
         output.add_bypasses(&Vec::from_iter(ending.bypasses.iter().cloned()));
         output.facts.extend(facts(&ending));
-        holds::note(&prepared.test().timing, &ending, self.folder, &mut output);
+        holds::note(prepared, &ending, self.folder, &mut output);
         output.health.extend(code_view::crash_places(&ending.crash_places, &output.record.faults));
         output.health.push(usage::row(&ending));
         output.timings.push(("real time of the world".into(), began.elapsed().into()));

@@ -197,7 +197,7 @@ pub(in crate::many_runs::hunt::search) fn draw_storage(
         (last, delay) = (candidate.steps.follow(last, delay, fault), next);
     }
     if search.is_virtual() {
-        timing::add_holds(&mut candidate, times.set_up, &mut source);
+        timing::add_holds(&mut candidate, &mut source);
     }
     Ok(candidate)
 }

@@ -15,7 +15,7 @@ use super::{
     absences, choose_workload, draw_options, level, maintenance, nemeses_in_turn, nodes, shapes,
 };
 use crate::failure::Failure;
-use crate::many_runs::hunt::search::candidate::{LOAD, STORM_LOAD};
+use crate::many_runs::hunt::search::candidate::{LOAD, RACES_LOAD, STORM_LOAD, THREADS_LOAD};
 use crate::many_runs::hunt::search::menu::weighted;
 use crate::many_runs::hunt::search::sequences::Sequences;
 use crate::many_runs::hunt::search::{Candidate, Search, one_of, storms, timing};
@@ -42,7 +42,7 @@ const STORMS: Load = load(STORM_LOAD, STORM, 250, 60, 8);
 const LOADS: [Load; 10] = [
     load("failovers", FAILOVERS, 400, 10, 2),
     load("stalls", STALLS, 400, 15, 2),
-    load("races", RACES, 1_500, 0, 2),
+    load(RACES_LOAD, RACES, 1_500, 0, 2),
     load("unseen", UNSEEN, 600, 10, 2),
     load("crashes", CRASHES, 400, 8, 2),
     load("fitted", FITTED, 300, 0, 1),
@@ -51,6 +51,8 @@ const LOADS: [Load; 10] = [
     STORMS,
     load("lags", LAGS, 400, 15, 7),
 ];
+/// This load waits until the hunt knows functions of a native program.
+const THREADS: Load = load(THREADS_LOAD, RACES, 300, 0, 8);
 /// Number of first runs with the usual workload.
 const USUAL_RUNS: u64 = 3;
 /// Factors for the operations of later runs. Some bugs need many requests in progress.
@@ -59,6 +61,8 @@ const SIZES: [u64; 6] = [1, 1, 1, 2, 2, 6];
 const SETTINGS_DRAWN: usize = 3;
 /// Length of a load without faults. Its operations must overlap.
 const BURST: Nanos = Nanos::from_secs(1);
+/// The same for [`THREADS`], which has fewer operations.
+const SHORT_BURST: Nanos = Nanos::from_millis(300);
 /// Shortest load with faults.
 const LOAD_MIN: Nanos = Nanos::from_secs(15);
 /// Longest load of the first runs, in failovers.
@@ -82,14 +86,16 @@ pub(super) fn draw(
         return Ok(varied);
     }
     let has_commands = search.menu.offers(&search.usual, |it| it.is_command);
-    let loads = LOADS.each_ref().map(|it| match it.style.faults {
+    let threads = search.memory.code.held.has_any().then_some(&THREADS);
+    let with_share = |it: &'static Load| match it.style.faults {
         Faults::Maintenance if !has_commands => (&STORMS, it.share),
         _ => (it, it.share),
-    });
-    let weight = |(it, share): (&Load, u64)| {
+    };
+    let loads: Vec<_> = LOADS.iter().chain(threads).map(with_share).collect();
+    let weight = |(it, share): &(&Load, u64)| {
         share * yields.speed(LOAD, it.name) * yields.judged(LOAD, it.name)
     };
-    let drawn = weighted(random, &loads.map(weight)).filter(|_| round > 0);
+    let drawn = weighted(random, &Vec::from_iter(loads.iter().map(weight))).filter(|_| round > 0);
     let row = drawn.unwrap_or(number as usize % LOADS.len());
     let (load, times) = (loads[row].0, search.memory.times.typical(search.usual.fitting.times));
     let mut drawn: Vec<_> =
@@ -107,7 +113,11 @@ pub(super) fn draw(
     let mut source = Sequences::new(search, &test, &candidate, random);
     let length = add_faults(search, &mut candidate, load, round, &mut source);
     candidate.set("rate", &(operations * 1_000 / length.as_millis().max(1)).max(RATE_MIN));
-    timing::add_holds(&mut candidate, times.set_up, &mut source);
+    if load.name == THREADS_LOAD {
+        timing::add_burst_holds(&mut candidate, &mut source);
+    } else {
+        timing::add_holds(&mut candidate, &mut source);
+    }
     Ok(candidate)
 }
 
@@ -155,8 +165,10 @@ fn add_faults(
     let pool = FaultPool::new(source, given.nemesis.as_ref().is_some_and(|it| it != "all"));
     let names = nemeses_in_turn(source, pool.is_given, round);
     candidate.load = fixed.unwrap_or(length);
-    if matches!(load.style.faults, Faults::None) && given.nemesis.is_none() {
-        candidate.load = fixed.unwrap_or(BURST);
+    let wants_faults = given.nemesis.as_ref().is_some_and(|it| it != "none");
+    if matches!(load.style.faults, Faults::None) && !wants_faults {
+        candidate.load =
+            fixed.unwrap_or(if load.name == THREADS_LOAD { SHORT_BURST } else { BURST });
         return candidate.load;
     }
     // Only a disk shows the sites among syncs and renames.

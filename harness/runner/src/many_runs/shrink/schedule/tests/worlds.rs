@@ -1,6 +1,6 @@
 //! The search in virtual worlds, where the plan alone decides whether a run fails.
 
-use tribunal_history::{HeldCall, Hold, HoldSide};
+use tribunal_history::{HeldCall, Hold, HoldOrigin, HoldPlace, HoldSide};
 
 use super::super::world_search::Smallest;
 use super::super::world_steps::{WorldStep, for_any_timing};
@@ -14,8 +14,15 @@ fn timed(seed: u64) -> RunPlan {
     plan.settings.seed = Seed(seed);
     plan.faults.iter_mut().for_each(|it| it.process = Some(it.id.0.to_string()));
     plan.timing.branch(seconds(20), Seed(5));
-    let (call, side, duration) = (HeldCall::Sync, HoldSide::Before, seconds(1));
-    let hold = |at| Hold { at: seconds(at), node: None, call, nth: 1, side, duration };
+    let (place, duration) = (HoldPlace::Call(HeldCall::Sync, HoldSide::Before), seconds(1));
+    let hold = |at| Hold {
+        at: seconds(at),
+        from: HoldOrigin::History,
+        node: None,
+        place: place.clone(),
+        nth: 1,
+        duration,
+    };
     plan.timing.holds = [37, 85, 109].map(hold).into();
     plan
 }
@@ -75,7 +82,7 @@ fn further_tries_branch_where_the_plan_changes() {
     for (step, at) in [
         (WorldStep::Schedule(ScheduleStep::Without(vec![FaultId(5)])), 60),
         (WorldStep::Schedule(ScheduleStep::HalvedFault(FaultId(5))), 64),
-        (WorldStep::WithoutHolds(vec![plan.timing.holds[1]]), 85),
+        (WorldStep::WithoutHolds(vec![plan.timing.holds[1].clone()]), 85),
     ] {
         let tried = step.attempt((&plan, &run_of(&plan)), 1, seed);
         let branches: Vec<_> = tried.timing.branches.iter().map(|it| (it.at, it.seed)).collect();

@@ -5,7 +5,7 @@ use tribunal_history::{
     Action, At, FaultFamily, FaultSpec, Hold, Nanos, NodeId, Observation, PlannedKind, Seed,
     Targets,
 };
-use tribunal_world::Entry;
+use tribunal_world::{CodeSights, Entry, ProbedProgram};
 
 use super::super::workload_in_turn;
 use super::{faults, folder, runs, search};
@@ -200,12 +200,13 @@ fn a_run_is_kept_if_its_load_enters_a_new_function() {
         let (load_began, load_ended) = (Nanos::from_secs(2), Nanos::from_secs(8));
         let world = Some(WorldReach { load_began, load_ended, ..WorldReach::default() });
         let mut reach = Reach { world, ..Reach::default() };
-        reach.add_first_entry(&[Entry {
-            address: 7,
-            time: Nanos::from_secs(second),
-            node: NodeId(2),
-        }]);
-        search.learn(search.propose(0).unwrap().0, reach);
+        let (candidate, test) = search.propose(0).unwrap();
+        let entries = vec![Entry { address: 7, time: Nanos::from_secs(second), node: NodeId(2) }];
+        let programs = [("/bin/sh".into(), ProbedProgram { name: "sh".into(), entries })].into();
+        let view = search.code_view(&candidate, &test).unwrap();
+        view.sights.set(CodeSights { programs, ..CodeSights::default() }).unwrap();
+        search.learn_code((&candidate, &view), true, Some(&mut reach));
+        search.learn(candidate, reach);
         assert_eq!(search.memory.kept(), kept);
         let point = search.memory.choose(0, &mut Seed(1).random()).map(|it| it.1);
         assert!(point.is_none_or(|it| it.is_entry() && it.time == Nanos::from_secs(1)));

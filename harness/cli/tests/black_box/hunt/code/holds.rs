@@ -1,0 +1,149 @@
+//! Holds at the entries of functions.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use super::{Node, words};
+use crate::support::{Ended, Tribunal, has_program};
+use crate::virtual_world::has_worlds;
+
+const RACES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scripts/measure/races");
+const NEXT: &str = "node::ids::next";
+const MS: u64 = 1_000_000;
+
+fn hold(function: &str, nth: u32, millis: u64) -> Value {
+    json!({ "at": 0, "from": "load", "function": function, "nth": nth, "duration": millis * MS })
+}
+
+fn stored(tribunal: &Tribunal, name: &str) -> String {
+    fs::read_to_string(tribunal.store().join("latest").join(name)).unwrap()
+}
+
+impl Node {
+    fn call(&self, habit: &str, line: &str) -> Ended {
+        let mut command = self.0.command(&words(line));
+        Ended::of(command.args(["--maelstrom", &json!([self.1, habit]).to_string()]))
+    }
+
+    fn run(&self, habit: &str, holds: &[Value]) -> Ended {
+        if !self.0.store().join("latest").exists() {
+            let flags =
+                "--nodes 1 --concurrency 1 --nemesis none --time-limit 1s --rate 20 --seed 1";
+            self.call(habit, &format!("run --cluster virtual -w unique-ids {flags}")).exits(0);
+        }
+        let mut plan: Value = serde_json::from_str(&stored(&self.0, "plan.json")).unwrap();
+        plan["test"]["timing"]["holds"] = json!(holds);
+        self.call(
+            habit,
+            &format!("run --plan {}", self.0.file("plan.json", &plan.to_string()).display()),
+        )
+    }
+
+    fn trace(&self) -> Vec<u8> {
+        fs::read(self.0.store().join("latest/calls.trace")).unwrap()
+    }
+
+    /// Numbers of the operations of the latest run that took at least 9 ms, from 1.
+    fn slow_operations(&self) -> Vec<usize> {
+        let time = |line: &str| serde_json::from_str::<Value>(line).unwrap()["time"].as_u64();
+        let times: Vec<u64> = stored(&self.0, "history.jsonl").lines().filter_map(time).collect();
+        let slow = (1..).zip(times.chunks_exact(2)).filter(|(_, it)| it[1] - it[0] >= 9 * MS);
+        slow.map(|it| it.0).collect()
+    }
+}
+
+#[test]
+fn each_hold_meets_its_own_entry_and_repeats() {
+    let Some(node) = Node::built("") else { return };
+    // This habit blocks the signal that a probe raises.
+    node.run("uses-signals", &[3, 4, 9].map(|nth| hold(NEXT, nth, 9)))
+        .exits(0)
+        .prints("for 9.00 ms at the entry of node::ids::next");
+    assert_eq!(node.slow_operations(), [3, 4, 9]);
+    node.call("uses-signals", "replay").exits(0).prints("the same bytes");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_hold_that_keeps_no_thread_changes_no_call() {
+    let Some(node) = Node::built("") else { return };
+    node.run("plain", &[]).exits(0);
+    let plain = node.trace();
+    node.run("plain", &[hold(NEXT, 500, 9), hold("node::field", 7, 0)]).exits(0);
+    assert!(node.trace() == plain);
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_wrong_hold_gives_no_pass() {
+    let Some(node) = Node::built("") else { return };
+    node.run("plain", &[hold("node::ids::nxet", 1, 9)])
+        .exits(2)
+        .prints("no program has node::ids::nxet");
+    let mut mixed = hold(NEXT, 1, 9);
+    mixed["side"] = json!("after");
+    let wrong =
+        [(mixed, "either `call` and `side`, or `function`"), (hold("a\nb", 1, 9), "on one line")];
+    for (hold, words) in wrong {
+        let ended = node.run("plain", &[hold]);
+        assert!(ended.stderr.contains(words), "{}", ended.stderr);
+    }
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_the_probe_of_a_hold_accuses_no_program_that_checks_its_code() {
+    let Some(node) = Node::built("") else { return };
+    node.run("checks-as-it-serves", &[hold(NEXT, 2, 9)])
+        .exits(0)
+        .prints("notices changes of its code");
+    node.run("repeats", &[hold(NEXT, 2, 9)]).exits(1);
+    assert!(stored(&node.0, "test.json").contains(NEXT));
+    let hunted = node.hunt("checks-as-it-serves", "--runs 30 --seed 1", 0);
+    assert!(hunted["notes"].to_string().contains("notices the probes"), "{hunted}");
+}
+
+/// Hunts in a server with a planted race, and expects a hold at this function in the failed run.
+fn assert_race_is_found(language: &str, compiler: &str, function: &str) {
+    if !has_worlds() || !has_program(compiler) {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let folder = tribunal.store().with_file_name("races");
+    Ended::of(Command::new(format!("{RACES}/build")).arg(&folder).arg(language)).exits(0);
+    let path = format!("{}/bin:{}", folder.display(), std::env::var("PATH").unwrap());
+    let call = |line: &str| {
+        let mut command = tribunal.command(&words(line));
+        Ended::of(command.args(["--system", &format!("{RACES}/{language}")]).env("PATH", &path))
+    };
+    let hunt =
+        "hunt --cluster virtual --nemesis none --seed 1 --runs 300 --live-runs 0 --format json";
+    let report = call(&format!("{hunt} --shrink-budget 0")).exits(1).stdout.clone();
+    let report: Value = serde_json::from_str(&report).unwrap();
+    assert_eq!(report["findings"][0]["repeats_exactly"], true, "{report}");
+    let run = fs::read_dir(tribunal.store().join("runs")).unwrap().next().unwrap().unwrap().path();
+    assert!(fs::read_to_string(run.join("test.json")).unwrap().contains(function));
+    call(&format!("run --plan {} --option fixed=1", run.display()))
+        .exits(0)
+        .prints("at the entry of");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_hunt_finds_a_race_between_calls_in_c() {
+    assert_race_is_found("c", "cc", "table_put");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_hunt_finds_a_race_between_calls_in_go() {
+    assert_race_is_found("go", "go", "main.(*table).put");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_hunt_finds_a_race_between_calls_in_rust() {
+    assert_race_is_found("rust", "rustc", "server::Store::create");
+}

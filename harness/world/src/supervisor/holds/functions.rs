@@ -1,0 +1,147 @@
+//! Holds at the entries of functions. A probe stops each thread that enters, until the hold is met.
+//!
+//! A process gets the probes just before it runs, and a probe that no hold needs any more goes at
+//! its next entry. Until a thread is held, none of this changes the run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use nix::unistd::Pid;
+use tribunal_history::{Hold, Nanos, NodeId};
+
+use super::counts;
+use crate::supervisor::World;
+use crate::supervisor::code::Entered;
+
+#[derive(Default)]
+pub(super) struct FunctionHolds {
+    /// In order of time. Their `nth` counts down, and is 0 once they are met.
+    all: Vec<Hold>,
+    /// Number of those whose time has come.
+    due: usize,
+    /// For each program that has run during the load, the named functions by their addresses.
+    names: BTreeMap<usize, BTreeMap<u64, String>>,
+}
+
+impl FunctionHolds {
+    pub(super) fn new(mut all: Vec<Hold>) -> FunctionHolds {
+        all.sort_by_key(|it| it.at);
+        FunctionHolds { all, ..FunctionHolds::default() }
+    }
+
+    pub(super) const fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+
+    fn name(&self, program: usize, address: u64) -> Option<&str> {
+        self.names.get(&program)?.get(&address).map(String::as_str)
+    }
+
+    /// Positions of the holds that wait for this entry.
+    fn waiting_for(&self, entered: &Entered) -> Vec<usize> {
+        let Some(name) = self.name(entered.program, entered.address) else { return Vec::new() };
+        let waits = |it: &Hold| is_open(it, entered.node) && it.function() == Some(name);
+        (0..self.due).filter(|at| waits(&self.all[*at])).collect()
+    }
+}
+
+fn is_open(hold: &Hold, node: NodeId) -> bool {
+    hold.nth > 0 && counts(hold, Nanos::MAX, node)
+}
+
+impl World {
+    /// Gives the process of a thread that is about to run the probes of the holds that are due.
+    #[inline]
+    pub(in crate::supervisor) fn prepare_function_holds(&mut self, id: Pid) {
+        let was_held = std::mem::take(&mut self.thread(id).was_held_at_entry);
+        if !self.holds.are_on || self.holds.functions.is_empty() {
+            return;
+        }
+        self.add_due_probes(id);
+        // Its entry has been counted already.
+        if was_held && let Some(entered) = self.entered(id) {
+            self.keep_probe(id, &entered);
+        }
+    }
+
+    fn add_due_probes(&mut self, id: Pid) -> Option<()> {
+        let (process, node) = (self.thread(id).process, self.thread(id).host.node()?);
+        let (holds, now) = (&mut self.holds.functions, self.origin.history_time(self.now));
+        holds.due = holds.all.partition_point(|it| it.at <= now);
+        let code = &mut self.processes.get_mut(&process)?.code;
+        let program = code.program?;
+        let names = holds.names.entry(program).or_insert_with(|| {
+            let wanted = holds.all.iter().filter_map(Hold::function).collect();
+            self.code.functions_of(program).named(&wanted)
+        });
+        let new = &holds.all[std::mem::replace(&mut code.holds_seen, holds.due)..holds.due];
+        let new = new.iter().filter(|it| is_open(it, node));
+        let new: BTreeSet<&str> = new.filter_map(Hold::function).collect();
+        (!new.is_empty()).then_some(())?;
+        let addresses = names.iter().filter(|(_, name)| new.contains(name.as_str()));
+        let addresses: Vec<u64> = addresses.map(|it| *it.0).collect();
+        self.write_probes(process, &addresses)
+    }
+
+    /// Whether holds name the function at this address of a program.
+    pub(in crate::supervisor) fn is_held_function(&self, program: usize, address: u64) -> bool {
+        self.holds.functions.name(program, address).is_some()
+    }
+
+    /// Whether a hold counts this entry.
+    pub(in crate::supervisor) fn awaits_entry(&self, entered: &Entered) -> bool {
+        self.holds.are_on && !self.holds.functions.waiting_for(entered).is_empty()
+    }
+
+    /// Counts the entry of a thread, whose probe is gone. Returns the longest hold that it meets.
+    pub(in crate::supervisor) fn count_entry(
+        &mut self,
+        id: Pid,
+        entered: &Entered,
+    ) -> Option<usize> {
+        self.holds.are_on.then_some(())?;
+        let holds = &mut self.holds.functions;
+        let mut met = holds.waiting_for(entered);
+        met.retain(|at| {
+            holds.all[*at].nth -= 1;
+            holds.all[*at].nth == 0
+        });
+        // A hold without a duration only tries whether the program notices its probe.
+        met.retain(|at| holds.all[*at].duration > Nanos::ZERO);
+        let longest = met.into_iter().max_by_key(|at| holds.all[*at].duration);
+        match longest {
+            None => self.keep_probe(id, entered),
+            Some(_) if self.awaits_entry(entered) => _ = entered.put_probe_back(id),
+            Some(_) => {}
+        }
+        longest
+    }
+
+    /// Takes a thread past the first instruction of a function, if other holds need the probe.
+    fn keep_probe(&mut self, id: Pid, entered: &Entered) {
+        if !self.awaits_entry(entered) {
+            return;
+        }
+        self.remove_probe(id, entered);
+        if self.step_once(id).and_then(|()| entered.put_probe_back(id)).is_none() {
+            // The instruction faults, so the thread must meet it without the probe.
+            let holds = &mut self.holds.functions;
+            holds.waiting_for(entered).into_iter().for_each(|at| holds.all[at].nth = 0);
+        }
+    }
+
+    /// Begins the hold that [`World::count_entry`] has returned.
+    pub(in crate::supervisor) fn hold_at_entry(&mut self, id: Pid, hold: usize) {
+        let Hold { place, duration, .. } = &self.holds.functions.all[hold];
+        self.begin_hold(id, place.to_string(), Hold::DURATION_MAX.min(*duration));
+        self.thread(id).was_held_at_entry = true;
+    }
+
+    pub(in crate::supervisor) fn list_missing_functions(&mut self) {
+        let FunctionHolds { all, names, .. } = &self.holds.functions;
+        let mut missing: BTreeSet<&str> = all.iter().filter_map(Hold::function).collect();
+        for name in names.values().flat_map(BTreeMap::values) {
+            missing.remove(name.as_str());
+        }
+        self.ending.missing_functions = missing.into_iter().map(str::to_owned).collect();
+    }
+}
