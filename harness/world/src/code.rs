@@ -14,7 +14,7 @@ mod view;
 
 pub(crate) use binary::Binary;
 pub(crate) use frames::{Frames, Position};
-pub(crate) use names::{is_interpreter, is_system_library};
+pub(crate) use names::{is_interpreter, is_system_library, plain_name};
 pub use view::{CodeSights, Entry, ProbedProgram, Probes, StackAtCall};
 
 use std::collections::{BTreeMap, BTreeSet};

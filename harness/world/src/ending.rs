@@ -33,8 +33,8 @@ pub struct Ending {
     pub timing: String,
     /// Holds that took effect, in order of time.
     pub holds: Vec<HeldThread>,
-    /// Functions that holds name, and that no program of the load has.
-    pub missing_functions: Vec<String>,
+    /// Functions that holds name.
+    pub functions: NamedFunctions,
     /// Latest kills and power cuts that met a native program at a sync, a rename or a send.
     pub crash_places: Vec<CrashPlace>,
     /// Times in which the world has slowed a thread on its own, in their order.
@@ -87,6 +87,17 @@ pub struct ProcessorUse {
     pub calls: u64,
     /// Thread that has used most of that time, if one has: its time, its id and its name.
     pub busiest: Option<(Nanos, i32, String)>,
+}
+
+/// What became of the functions that the holds of a run name.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NamedFunctions {
+    /// A thread was held at these.
+    pub held: BTreeSet<String>,
+    /// No program of the load has these among its own.
+    pub missing: BTreeSet<String>,
+    /// The first instructions of these have ruled out a hold.
+    pub unfit: BTreeSet<String>,
 }
 
 /// Thread that a hold kept waiting.

@@ -32,7 +32,9 @@ mod trace;
 pub use certificates::{read_certificates, validities};
 pub use code::{CodeSights, Entry, Function, Functions, ProbedProgram, Probes, Scope, StackAtCall};
 pub use controller::{VirtualHost, VirtualOptions, set_load, virtual_cluster};
-pub use ending::{CrashPlace, Delay, DelayCause, Ending, Gap, GapKind, HeldThread, ProcessorUse};
+pub use ending::{
+    CrashPlace, Delay, DelayCause, Ending, Gap, GapKind, HeldThread, NamedFunctions, ProcessorUse,
+};
 pub use ids::{HostId, Member};
 pub use isolation::{WORLD_COMMAND, run_world};
 pub use layout::{ROOT, RUN_FOLDER, RUN_ID};

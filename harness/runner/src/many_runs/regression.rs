@@ -28,6 +28,7 @@ use crate::one_run::plan::{PreparedTest, batch_flags, read_plan_text, whole_numb
 use crate::one_run::run::sim_summary::summarize;
 use crate::one_run::run::{FinishedRun, prepare_run};
 use crate::one_run::settings::{BatchSettings, FullStatus, Settings};
+use crate::text::without_controls;
 use exact_run::{Comparison, Repeated};
 pub(crate) use runs::KeptRun;
 use runs::{Repetitions, Runs};
@@ -209,7 +210,10 @@ fn search(
     let policy = |runs| Policy::Regression { runs, faults, is_scripted };
     let lack = |runs: &Runs, count| {
         let lacks_failover = head.failover && !runs.had_failover;
-        runs.lack(policy(count)).or_else(|| lacks_failover.then(|| NO_FAILOVER.to_owned()))
+        let unheld = head.held_functions.difference(&runs.held_functions).next();
+        runs.lack(policy(count))
+            .or_else(|| lacks_failover.then(|| NO_FAILOVER.to_owned()))
+            .or_else(|| unheld.map(|it| no_hold(it)))
     };
     let missing = |runs: &Runs| {
         let allowed = (2 * needed).saturating_sub(runs.made.wrapping_sub(earlier.made));
@@ -273,6 +277,15 @@ fn search(
         is_exact: false,
         has_other_failure,
     })
+}
+
+/// Evidence that a test lacks if only its failing run held a thread at this function.
+fn no_hold(function: &str) -> String {
+    format!(
+        "no run held a thread at {}, unlike the one that failed; the compiler may have inlined it. \
+         If the fix avoids it, remove it from the key `held_functions`",
+        without_controls(function, false)
+    )
 }
 
 /// Result of a test that the run with this line and name has ended.

@@ -181,6 +181,7 @@ pub(crate) fn prepare_from(
         purpose: Purpose::Single,
         knows_stale_reads,
         code_view: None,
+        may_have_new_programs: false,
         fitting: Fitting::default(),
     };
     prepared.check_pods()?;

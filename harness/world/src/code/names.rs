@@ -4,7 +4,7 @@ use std::path::Path;
 
 use cpp_demangle::{DemangleOptions, Symbol};
 
-use super::Scope;
+use super::{Scope, go};
 
 /// Programs whose functions say nothing about the server that they run; without their versions.
 const INTERPRETERS: &str = "ash bash beam.smp bun busybox dash deno dotnet java lua luajit mono node \
@@ -15,6 +15,11 @@ const SYSTEM_LIBRARIES: [&str; 7] =
 const STANDARD_SYMBOLS: [&str; 7] =
     ["_ZSt", "_ZNSt", "_ZNKSt", "_ZN4core", "_ZN3std", "_ZN5alloc", "_ZN9__gnu_cxx"];
 const STANDARD_PACKAGES: [&str; 6] = ["std", "core", "alloc", "boost", "__gnu_cxx", "__cxxabiv1"];
+/// Crates that Rust's standard library brings with it.
+const STANDARD_CRATES: &str = "__rustc addr2line adler adler2 compiler_builtins gimli hashbrown memchr \
+    miniz_oxide object panic_abort panic_unwind rustc_demangle std_detect unwind";
+/// Beginning of the symbols of the thunks and wrappers that a compiler of C++ adds.
+const THUNK: &str = "_ZT";
 /// Number of levels of modules that make a package.
 const PACKAGE_LEVELS: usize = 2;
 
@@ -36,18 +41,23 @@ pub(super) fn may_be_own(symbol: &str) -> bool {
     let is_mangled = symbol.starts_with("_Z") || symbol.starts_with("_R");
     (is_mangled || !symbol.starts_with('_'))
         && !symbol.contains(".cold")
+        && !symbol.starts_with(THUNK)
         && !STANDARD_SYMBOLS.iter().any(|it| symbol.starts_with(it))
 }
 
 /// `None` for a function of a standard library.
 pub(super) fn scope(symbol: &str) -> Option<Scope> {
     let name = readable(symbol);
-    let levels: Vec<&str> = name.split("::").collect();
+    // A closure of C++ has its function's name and parameters before its own.
+    let levels: Vec<&str> = name.split('(').next()?.split("::").collect();
     let outer = &levels[..levels.len() - 1];
     if outer.is_empty() {
         return Some(Scope { package: format!("{}…", first_word(&name)), part: None, name });
     }
-    (!STANDARD_PACKAGES.contains(&outer[0])).then_some(())?;
+    let is_rust = rustc_demangle::try_demangle(symbol).is_ok();
+    let is_standard = STANDARD_PACKAGES.contains(&outer[0])
+        || is_rust && (outer[0].is_empty() || STANDARD_CRATES.split(' ').any(|it| it == outer[0]));
+    (!is_standard).then_some(())?;
     let is_module = |it: &&&str| it.starts_with(char::is_lowercase);
     let depth = outer.iter().take(PACKAGE_LEVELS).take_while(is_module).count().max(1);
     let part = outer.get(..=depth).map(|it| it.join("::"));
@@ -62,16 +72,26 @@ pub(super) fn word_in_symbol(name: &str) -> &str {
     words.rfind(|it| !it.is_empty()).filter(|it| it.is_ascii()).unwrap_or_default()
 }
 
+/// Name that a [`Scope`] has for the function which a stack trace shows in this way.
+pub(crate) fn plain_name(shown: &str) -> String {
+    let mut parts = shown.split("[abi:");
+    let first = parts.next().unwrap_or_default().to_owned();
+    let untagged = parts.fold(first, |all, it| all + it.split_once(']').map_or("", |it| it.1));
+    let name =
+        without_arguments(&with_plain_type(&untagged.replace("(anonymous namespace)::", "")));
+    if name.contains("::") || name.starts_with("operator") { name } else { go::plain_name(&name) }
+}
+
 /// Name without parameters, generic arguments and the suffixes of compilers.
 fn readable(symbol: &str) -> String {
     if let Ok(name) = rustc_demangle::try_demangle(symbol) {
-        return without_arguments(&with_plain_type(&format!("{name:#}")));
+        return plain_name(&format!("{name:#}"));
     }
     let symbol = symbol.split('.').next().unwrap_or(symbol);
     let options = DemangleOptions::new().no_params().no_return_type();
     let parsed = symbol.starts_with("_Z").then(|| Symbol::new(symbol).ok()).flatten();
     match parsed.and_then(|it| it.demangle_with_options(&options).ok()) {
-        Some(name) => without_arguments(&name.replace("(anonymous namespace)::", "")),
+        Some(name) => plain_name(&name),
         None => symbol.to_owned(),
     }
 }
@@ -150,7 +170,25 @@ mod tests {
         let of_slice =
             "_ZN48_$LT$$u5b$T$u5d$$u20$as$u20$core..fmt..Debug$GT$3fmt17h0123456789abcdefE";
         assert_eq!(parts(of_slice), None);
-        assert!(!may_be_own("__libc_start_main") && !may_be_own("save.cold"));
+        assert_eq!(parts("_ZN5gimli4read4unit5parse17h0123456789abcdefE"), None);
+        let others = ["__libc_start_main", "save.cold", "_ZThn8_N2db3Log4syncEv"];
+        assert!(!others.into_iter().any(may_be_own));
+    }
+
+    #[test]
+    fn a_name_from_a_stack_trace_becomes_that_of_its_function() {
+        for (shown, expected) in [
+            ("example.org/kv/store.(*Log).Append", "store.(*Log).Append"),
+            ("main.(*box[...]).set", "main.(*box).set"),
+            ("<kv::Table as kv::Put>::put", "kv::Table::put"),
+            ("kv::Slot<T>::set", "kv::Slot::set"),
+            ("db::(anonymous namespace)::name[abi:cxx11]", "db::name"),
+            ("db::Table::operator[]", "db::Table::operator[]"),
+            ("operator/", "operator/"),
+            ("heap_insert", "heap_insert"),
+        ] {
+            assert_eq!([shown, expected].map(plain_name), [expected; 2]);
+        }
     }
 
     #[test]

@@ -56,7 +56,7 @@ impl Code {
 impl World {
     pub(super) fn end_view(&mut self) -> io::Result<()> {
         self.name_crash_places();
-        self.list_missing_functions();
+        self.list_unusable_functions();
         let Some(mut file) = self.code.view.take() else { return Ok(()) };
         self.list_entries();
         file.set_len(0).and_then(|()| file.rewind())?;

@@ -88,6 +88,7 @@ impl World {
         if is_looping {
             let what = format!("a loop without system calls in {}", self.describe(id));
             self.gap(host, GapKind::Unrepeatable, what);
+            self.give_up_function_holds(host);
         }
         is_looping
     }

@@ -32,8 +32,9 @@ const SYNCHRONOUS: u64 = bit(libc::SIGTRAP)
     | bit(libc::SIGILL)
     | bit(libc::SIGFPE);
 pub(super) const ARITHMETIC_FLAGS: u64 = 0x8d5;
-/// Instruction that would show the flag of single steps to the program.
-const PUSHF: u8 = 0x9c;
+/// First bytes of instructions that must not be stepped. `pushf` would show the flag of single steps
+/// to the program, and the signal of `int3`, `int` or `int1` would be taken for the end of the step.
+const UNSTEPPED: [u8; 4] = [0x9c, 0xcc, 0xcd, 0xf1];
 /// Time from another thread's turn to the next lap, and further time for each of its instructions.
 /// They bound the real time of the steps.
 const LAP_DELAY: (Time, Time) = (250 * MICROSECOND, 25 * MICROSECOND);
@@ -133,7 +134,7 @@ impl World {
     pub(super) fn step_once(&mut self, id: Pid) -> Option<()> {
         let (before, mut code) = (ptrace::getregs(id).ok()?, [0; 2]);
         Memory(id).fill(before.rip, &mut code).ok()?;
-        if before.orig_rax != NO_CALL || code == SYSCALL || code[0] == PUSHF {
+        if before.orig_rax != NO_CALL || code == SYSCALL || UNSTEPPED.contains(&code[0]) {
             return None;
         }
         // The kernel would remove the handler of such a signal if it is blocked.

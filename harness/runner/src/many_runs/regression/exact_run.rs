@@ -70,6 +70,7 @@ pub(super) fn repeat(
     }
     exact.stop_on_violation = facts.stop_on_violation;
     exact.purpose = Purpose::Try(BatchPosition { number: 1, of: 1, failed: 0 });
+    exact.may_have_new_programs = true;
     let done = attempt(exact, settings)?;
     if let Some(now) = WorldFile::in_folder(&done.folder)
         && done.status() != Status::Interrupted

@@ -1,5 +1,7 @@
 //! Performs and counts the runs of a regression test.
 
+use std::collections::BTreeSet;
+
 use tribunal_history::{
     Check, EventKind, GateKind, Record, RunLine, RunResult, RunState, Status, Trial, Verdict, View,
 };
@@ -18,6 +20,7 @@ use crate::one_run::plan::regression_file::Regression;
 use crate::one_run::plan::{PreparedTest, Purpose};
 use crate::one_run::run::known::unsearched;
 use crate::one_run::run::sim_summary::summarize;
+use crate::one_run::run::world::WorldFile;
 use crate::one_run::run::{FinishedRun, Repeated, SimSummary, repeat_simulation, run_log};
 use crate::one_run::settings::Settings;
 
@@ -39,6 +42,8 @@ pub(super) struct Runs {
     pub(super) failed: Option<KeptRun>,
     /// Whether a run had a failover, if the test needs one.
     pub(super) had_failover: bool,
+    /// Functions at which a run has held a thread, if the test needs such holds.
+    pub(super) held_functions: BTreeSet<String>,
 }
 
 /// Run that keeps its folder, with its line in the store's log.
@@ -109,6 +114,9 @@ impl Series for Repetitions<'_> {
             };
             context.say(format!("[{number:>3}/{}]  {result}", self.runs.needed.max(number)));
             self.runs.had_failover |= self.file.head.failover && done.has_failover();
+            if !self.file.head.held_functions.is_empty() {
+                self.runs.held_functions.extend(WorldFile::held_functions(&done.folder));
+            }
             let unmet = conditions::unmet(&self.file.head, &done);
             self.runs.add((self.file, self.prepared), &done.trial, &done.record, unmet);
         }

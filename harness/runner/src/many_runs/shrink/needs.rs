@@ -1,5 +1,7 @@
 //! The faults of a failed run in words.
 
+use std::collections::BTreeSet;
+
 use tribunal_history::{
     Action, Direction, DiskFault, Effect, FaultFamily, FaultId, FaultRecord, FaultSpec, Hold, Link,
     Nanos, PartitionShape, Phase, Place, PlannedKind, Targets,
@@ -13,7 +15,7 @@ use crate::one_run::run::FinishedRun;
 /// Largest number of faults in a sentence, and in a list.
 const SENTENCE_FAULTS_MAX: usize = 6;
 const LISTED_FAULTS_MAX: usize = 20;
-/// Largest number of holds in a sentence.
+/// Largest number of holds, or of their places, in a sentence.
 const SENTENCE_HOLDS_MAX: usize = 2;
 /// Largest number of links that are named.
 const LINKS_MAX: usize = 4;
@@ -52,7 +54,13 @@ pub(super) fn needs_among(run: &FinishedRun, shown: Option<&Needed>) -> String {
             let phrases: Vec<_> = holds.iter().map(hold_phrase).collect();
             sentence += &format!(", with {}", phrases.join(" and "));
         }
-        holds => sentence += &format!(", with {} holds of threads", holds.len()),
+        holds => {
+            sentence += &format!(", with {} holds of threads", holds.len());
+            let places = BTreeSet::from_iter(holds.iter().map(|it| it.place.to_string()));
+            if places.len() <= SENTENCE_HOLDS_MAX {
+                sentence += &format!(" {}", Vec::from_iter(places).join(" and "));
+            }
+        }
     }
     match run.trial.plan.options.get(CRASH_MODEL).filter(|_| loses_data) {
         Some(model) if shown.is_some_and(|it| !it.has_crash_model) => {

@@ -103,6 +103,7 @@ pub(super) fn write_around(
             Some(all.find(|it| it.checker() == failure.finding.checker)?.kind)
         }),
         failover: run.has_failover(),
+        held_functions: WorldFile::held_functions(&run.folder),
         options_to_give,
     };
     let text = match WorldFile::of_run(context, &trial.run_id) {

@@ -70,6 +70,8 @@ pub struct PreparedTest {
     pub(crate) knows_stale_reads: bool,
     /// Things that a hunt wants to see of the nodes' code.
     pub(crate) code_view: Option<Arc<super::CodeView>>,
+    /// Whether it follows up a run of other builds of its programs.
+    pub(crate) may_have_new_programs: bool,
 }
 
 impl PreparedTest {

@@ -5,6 +5,7 @@ mod layout;
 
 pub(crate) use exact_run::{ExactFacts, ExactRun, Pacing};
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -47,6 +48,9 @@ pub(crate) struct Head {
     /// Whether the roles of the failing run showed a failover.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) failover: bool,
+    /// Functions at which the failing run held a thread.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) held_functions: BTreeSet<String>,
     /// Options whose values do not belong in a repository.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) options_to_give: Vec<String>,

@@ -77,6 +77,10 @@ impl World {
         Some(())
     }
 
+    pub(in crate::supervisor) fn has_had_probe(&self, program: usize, address: u64) -> bool {
+        self.code.first_bytes.contains_key(&(program, address))
+    }
+
     /// `None` unless the thread stands at the entry of a function that has ever had a probe.
     pub(in crate::supervisor) fn entered(&self, id: Pid) -> Option<Entered> {
         (!self.code.first_bytes.is_empty()).then_some(())?;

@@ -6,9 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use nix::unistd::Pid;
-use tribunal_history::{Hold, Nanos, NodeId};
+use tribunal_history::{Hold, HoldPlace, Nanos, NodeId};
 
 use super::counts;
+use crate::HostId;
+use crate::code::plain_name;
 use crate::supervisor::World;
 use crate::supervisor::code::Entered;
 
@@ -20,11 +22,18 @@ pub(super) struct FunctionHolds {
     due: usize,
     /// For each program that has run during the load, the named functions by their addresses.
     names: BTreeMap<usize, BTreeMap<u64, String>>,
+    /// Functions whose first instructions allow no probe, or none that stays.
+    unfit: BTreeSet<String>,
 }
 
 impl FunctionHolds {
     pub(super) fn new(mut all: Vec<Hold>) -> FunctionHolds {
         all.sort_by_key(|it| it.at);
+        for hold in &mut all {
+            if let HoldPlace::Function(name) = &mut hold.place {
+                *name = plain_name(name);
+            }
+        }
         FunctionHolds { all, ..FunctionHolds::default() }
     }
 
@@ -34,6 +43,10 @@ impl FunctionHolds {
 
     fn name(&self, program: usize, address: u64) -> Option<&str> {
         self.names.get(&program)?.get(&address).map(String::as_str)
+    }
+
+    fn note_unfit(&mut self, program: usize, address: u64) {
+        self.unfit.extend(self.name(program, address).map(str::to_owned));
     }
 
     /// Positions of the holds that wait for this entry.
@@ -79,7 +92,13 @@ impl World {
         (!new.is_empty()).then_some(())?;
         let addresses = names.iter().filter(|(_, name)| new.contains(name.as_str()));
         let addresses: Vec<u64> = addresses.map(|it| *it.0).collect();
-        self.write_probes(process, &addresses)
+        let is_written = self.write_probes(process, &addresses).is_some();
+        for address in addresses {
+            if !is_written || !self.has_had_probe(program, address) {
+                self.holds.functions.note_unfit(program, address);
+            }
+        }
+        Some(())
     }
 
     /// Whether holds name the function at this address of a program.
@@ -126,22 +145,41 @@ impl World {
             // The instruction faults, so the thread must meet it without the probe.
             let holds = &mut self.holds.functions;
             holds.waiting_for(entered).into_iter().for_each(|at| holds.all[at].nth = 0);
+            holds.note_unfit(entered.program, entered.address);
         }
     }
 
     /// Begins the hold that [`World::count_entry`] has returned.
     pub(in crate::supervisor) fn hold_at_entry(&mut self, id: Pid, hold: usize) {
         let Hold { place, duration, .. } = &self.holds.functions.all[hold];
+        self.ending
+            .functions
+            .held
+            .extend(self.holds.functions.all[hold].function().map(str::to_owned));
         self.begin_hold(id, place.to_string(), Hold::DURATION_MAX.min(*duration));
         self.thread(id).was_held_at_entry = true;
     }
 
-    pub(in crate::supervisor) fn list_missing_functions(&mut self) {
-        let FunctionHolds { all, names, .. } = &self.holds.functions;
+    /// Ends all holds at functions if one keeps a thread of this host, where another thread has
+    /// begun to loop. It probably spins for a lock, and each further waiter would take as long.
+    pub(in crate::supervisor) fn give_up_function_holds(&mut self, host: HostId) {
+        let is_held =
+            |id: &Pid| self.threads[id].was_held_at_entry && self.threads[id].host == host;
+        let held: Vec<Pid> = self.holds.kept.keys().copied().filter(is_held).collect();
+        for id in held {
+            self.holds.functions.all.iter_mut().for_each(|it| it.nth = 0);
+            self.end_hold(id);
+        }
+    }
+
+    pub(in crate::supervisor) fn list_unusable_functions(&mut self) {
+        let FunctionHolds { all, names, unfit, .. } = &self.holds.functions;
         let mut missing: BTreeSet<&str> = all.iter().filter_map(Hold::function).collect();
         for name in names.values().flat_map(BTreeMap::values) {
             missing.remove(name.as_str());
         }
-        self.ending.missing_functions = missing.into_iter().map(str::to_owned).collect();
+        let listed = &mut self.ending.functions;
+        listed.missing = missing.into_iter().map(str::to_owned).collect();
+        listed.unfit = unfit.difference(&listed.held).cloned().collect();
     }
 }

@@ -58,9 +58,12 @@ impl Node {
 fn each_hold_meets_its_own_entry_and_repeats() {
     let Some(node) = Node::built("") else { return };
     // This habit blocks the signal that a probe raises.
-    node.run("uses-signals", &[3, 4, 9].map(|nth| hold(NEXT, nth, 9)))
-        .exits(0)
-        .prints("for 9.00 ms at the entry of node::ids::next");
+    node.run(
+        "uses-signals",
+        &[hold(NEXT, 3, 9), hold(NEXT, 4, 9), hold("node::ids::next::<u64>", 9, 9)],
+    )
+    .exits(0)
+    .prints("for 9.00 ms at the entry of node::ids::next");
     assert_eq!(node.slow_operations(), [3, 4, 9]);
     node.call("uses-signals", "replay").exits(0).prints("the same bytes");
 }
@@ -81,7 +84,12 @@ fn slow_test_a_wrong_hold_gives_no_pass() {
     let Some(node) = Node::built("") else { return };
     node.run("plain", &[hold("node::ids::nxet", 1, 9)])
         .exits(2)
-        .prints("no program has node::ids::nxet");
+        .prints("no program has an own function node::ids::nxet");
+    for function in ["node::awkward::calls", "node::awkward::traps"] {
+        node.run("is-awkward", &[hold(function, 2, 9)])
+            .exits(2)
+            .prints(&format!("allow no hold at {function}"));
+    }
     let mut mixed = hold(NEXT, 1, 9);
     mixed["side"] = json!("after");
     let wrong =
@@ -103,6 +111,42 @@ fn slow_test_the_probe_of_a_hold_accuses_no_program_that_checks_its_code() {
     assert!(stored(&node.0, "test.json").contains(NEXT));
     let hunted = node.hunt("checks-as-it-serves", "--runs 30 --seed 1", 0);
     assert!(hunted["notes"].to_string().contains("notices the probes"), "{hunted}");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_probes_accuse_no_program_that_never_repeats() {
+    let Some(node) = Node::built("") else { return };
+    let run = node.run("checks-as-it-serves-unrepeatably", &[hold(NEXT, 2, 9)]);
+    run.exits(0).prints("notices changes of its code");
+    node.run("repeats-unrepeatably", &[hold(NEXT, 2, 9)]).exits(1);
+    let hunted = node.hunt("checks-its-code-unrepeatably", "--runs 2 --seed 1", 0);
+    assert!(hunted["notes"].to_string().contains("notices the probes"), "{hunted}");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_probe_that_another_hold_has_kept_for_longer_accuses_no_program() {
+    let Some(node) = Node::built("") else { return };
+    let holds = [hold("node::field", 1, 700), hold(NEXT, 3, 1)];
+    node.run("checks-late", &holds).exits(0).prints("notices changes of its code");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_regression_test_passes_only_if_its_hold_keeps_a_thread() {
+    let Some(node) = Node::built("") else { return };
+    let habit = |name| node.0.file("habit", name).display().to_string();
+    node.run(&habit("races"), &[hold("node::field", 2, 1), hold(NEXT, 3, 9)]).exits(1);
+    node.call(&habit("races"), "shrink latest --time-limit 20s")
+        .prints("needs: no fault, with a thread held for 9 ms at the entry of node::ids::next\n");
+    let test = node.0.file("regression.json", &stored(&node.0, "regression.json"));
+    let retest = |name| node.call(&habit(name), &format!("run --plan {} --runs 2", test.display()));
+    retest("races").exits(1);
+    retest("plain").exits(0);
+    for name in ["inlines", "checks-as-it-serves"] {
+        retest(name).exits(2).prints("no run held a thread at node::ids::next");
+    }
 }
 
 /// Hunts in a server with a planted race, and expects a hold at this function in the failed run.

@@ -23,6 +23,19 @@ mod backup {
     pub fn restore() {}
 }
 
+/// Functions whose first instruction is in the way of a probe.
+mod awkward {
+    #[unsafe(naked)]
+    pub extern "C" fn calls() {
+        std::arch::naked_asm!("mov eax, 39", "syscall", "ret", ".fill 14, 1, 0x90");
+    }
+
+    #[unsafe(naked)]
+    pub extern "C" fn traps() {
+        std::arch::naked_asm!("int3", "ret", ".fill 14, 1, 0x90");
+    }
+}
+
 extern "C" fn ignore() {}
 
 /// Blocks these signals too, and returns those that were blocked.
@@ -40,9 +53,23 @@ fn field<'a>(line: &'a str, name: &str) -> &'a str {
 fn main() {
     let habit = std::env::args().nth(1).unwrap();
     let habit = std::fs::read_to_string(&habit).unwrap_or(habit);
-    match &*habit {
+    if habit.ends_with("-unrepeatably") {
+        let number: u64;
+        unsafe { std::arch::asm!("rdrand {}", out(reg) number) };
+        eprintln!("{number}");
+    }
+    let habit = habit.trim_end_matches("-unrepeatably");
+    match habit {
         "backs-up" => _ = (backup::save(), backup::restore()),
         "checks-its-code" => assert_ne!(unsafe { *(backup::save as *const u8) }, 0xf4),
+        "checks-late" => {
+            std::thread::spawn(|| {
+                std::thread::sleep(std::time::Duration::from_millis(600));
+                if unsafe { *(ids::next as *const u8) } == 0xf4 {
+                    std::process::abort();
+                }
+            });
+        }
         "uses-signals" => unsafe {
             signal(SIGTRAP, ignore);
             std::arch::asm!("int3");
@@ -53,11 +80,17 @@ fn main() {
         _ => {}
     }
     for (count, line) in (0..).zip(stdin().lines().map(Result::unwrap)) {
+        if habit == "is-awkward" {
+            unsafe { signal(SIGTRAP, ignore) };
+            _ = (awkward::calls(), awkward::traps());
+        }
         if habit == "checks-as-it-serves" {
             assert_ne!(unsafe { *(ids::next as *const u8) }, 0xf4);
         }
         let [from, to, kind, number] = ["src", "dest", "type", "msg_id"].map(|it| field(&line, it));
-        let (kind, id) = (kind.trim_matches('"'), ids::next(count, habit == "repeats"));
+        let (kind, began) = (kind.trim_matches('"'), std::time::Instant::now());
+        let id = if habit == "inlines" { count } else { ids::next(count, habit == "repeats") };
+        let id = id - u64::from(habit == "races" && began.elapsed().as_millis() >= 5);
         let body = format!(r#""type":"{kind}_ok","in_reply_to":{number},"id":{id}"#);
         println!(r#"{{"src":{to},"dest":{from},"body":{{{body}}}}}"#);
     }

@@ -65,7 +65,9 @@ fn add_function_holds(
         names = names.iter().cycle().take(times.len()).copied().collect();
     }
     for (at, name) in times.into_iter().zip(names) {
-        let nth = one_of(source.random, &[1, 1, 1, 2, 2, 3]);
+        // Each new connection may enter such a function a few times.
+        let most = if kind == Frequency::Once { 1 << source.random.below(6) } else { 3 };
+        let nth = source.random.between(1, most).min(source.random.between(1, most)) as u32;
         let place = HoldPlace::Function(name.to_owned());
         let node = node_for_function(source);
         candidate.timing.holds.push(Hold {

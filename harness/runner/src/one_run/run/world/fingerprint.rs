@@ -34,6 +34,9 @@ pub(super) struct Fingerprint {
     /// SHA-256 of each program and library, by its path.
     pub(super) programs: BTreeMap<String, String>,
     pub(super) surroundings: BTreeMap<String, String>,
+    /// Functions at which a thread was held.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) held_functions: BTreeSet<String>,
 }
 
 impl Fingerprint {
@@ -50,6 +53,7 @@ impl Fingerprint {
             files,
             programs: programs.collect(),
             surroundings: super::surroundings::current(),
+            held_functions: ending.functions.held.clone(),
         }
     }
 

@@ -1,8 +1,8 @@
 //! Branches, holds and delays in the report, and those that count as pauses.
 
 use tribunal_engine::{RunFolder, RunOutput};
-use tribunal_history::{GateKind, Hold, Nanos, NodeId};
-use tribunal_world::{Delay, DelayCause, Ending, HeldThread};
+use tribunal_history::{Check, GateKind, Hold, Nanos, NodeId};
+use tribunal_world::{Delay, DelayCause, Ending, HeldThread, NamedFunctions};
 
 use crate::one_run::plan::{PreparedTest, Purpose};
 
@@ -13,7 +13,7 @@ const WINDOW: Nanos = Nanos::from_secs(1);
 
 pub(super) fn note(
     test: &PreparedTest,
-    Ending { holds: held, delays, missing_functions, .. }: &Ending,
+    Ending { holds: held, delays, functions, .. }: &Ending,
     folder: &RunFolder,
     output: &mut RunOutput,
 ) {
@@ -31,18 +31,12 @@ pub(super) fn note(
     });
     let texts = Vec::from_iter(delays.iter().map(delay_text).chain(texts));
     output.health.push(GateKind::Holds.row(match texts[..] {
-        [] => "none, because no hold met its place during the load".to_owned(),
+        [] => "none, because no hold kept a thread during the load".to_owned(),
         _ => listed(texts.into_iter()),
     }));
     // A hunt has its names from other runs, which may have started other programs.
-    if !missing_functions.is_empty()
-        && !matches!(test.purpose, Purpose::Search(_) | Purpose::Try(_))
-    {
-        let figure = format!("no program has {}", listed(missing_functions.iter().cloned()));
-        let remedy =
-            "correct or remove these holds; a compiler may have inlined or stripped the function";
-        let gate = GateKind::Other("functions of holds exist".into());
-        output.summary.gates.push(gate.check(false, figure, remedy));
+    if !matches!(test.purpose, Purpose::Search(_) | Purpose::Try(_)) {
+        output.summary.gates.extend(unusable(functions));
     }
     let mut all = pauses(held);
     all.extend(delays.iter().map(|it| (it.node, it.began, it.lasted)));
@@ -51,6 +45,20 @@ pub(super) fn note(
         output.harness_errors.push(error.to_string());
         output.cut_short = true;
     }
+}
+
+/// Failed gate, if a hold names a function at which no thread can wait.
+fn unusable(NamedFunctions { missing, unfit, .. }: &NamedFunctions) -> Option<Check> {
+    let (words, names, remedy) = if missing.is_empty() {
+        ("the first instructions allow no hold at", unfit, "hold a caller instead, or give nth 1")
+    } else {
+        let remedy =
+            "correct or remove these holds; the function may be inlined, stripped, or of a library";
+        ("no program has an own function", missing, remedy)
+    };
+    let figure = format!("{words} {}", listed(names.iter().cloned()));
+    let gate = GateKind::Other("holds can wait at their functions".into());
+    (!names.is_empty()).then(|| gate.check(false, figure, remedy))
 }
 
 fn delay_text(Delay { thread, program, cause, began, lasted, .. }: &Delay) -> String {

@@ -1,15 +1,23 @@
 //! Check that probes decide no verdict. A program that reads its own code can notice them.
 
+use std::sync::Arc;
+
 use tribunal_history::{Digest, GateKind, Hold, Nanos, Status, View};
 
 use super::WorldFile;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
+use crate::observer::interrupts::InterruptCounter;
 use crate::one_run::plan::{CodeView, PreparedTest, Purpose};
 use crate::one_run::run::FinishedRun;
 
 const WITHOUT_HOLDS: &str =
     "a program notices changes of its code, so the run has no holds at functions";
+/// Number of further pairs of runs, with and without probes, for a system that does not repeat.
+/// Whatever the rate of a real failure, chance puts it down to the probes in under 0.1 % of cases.
+const PAIRS: usize = 5;
+/// Number of entries for which the probes of all holds together stay in a trial. Each costs a stop.
+const TRIED_ENTRIES: u32 = 100_000;
 
 type Perform<'a> = &'a dyn Fn(PreparedTest) -> Result<FinishedRun, Failure>;
 
@@ -23,30 +31,20 @@ pub(in crate::one_run::run) fn unless_probes_disturb(
 ) -> Result<FinishedRun, Failure> {
     let has_holds = test.test().timing.holds.iter().any(|it| it.function().is_some());
     // The run that it follows up has had this check.
-    if !has_holds || test.purpose.is_follow_up() {
+    if !has_holds || test.purpose.is_follow_up() && !test.may_have_new_programs {
         return unless_view_disturbs(test, perform);
     }
-    let interrupts = test.context.count_interrupts()?;
+    let trials = Trials { perform, interrupts: test.context.count_interrupts()? };
     let held = unless_view_disturbs(test.clone(), perform)?;
-    if !has_failed(&held, test.purpose) || interrupts.is_interrupted() {
-        return Ok(held);
-    }
     let mut plain = PreparedTest { code_view: None, ..test.clone() };
     plain.fitting.test.timing.holds.retain(|it| it.function().is_none());
     let is_noticed = || {
-        let tried = |test: &PreparedTest| {
-            let purpose = Purpose::Try(BatchPosition { number: 1, of: 1, failed: 0 });
-            let run = perform(PreparedTest { code_view: None, purpose, ..test.clone() }).ok()?;
-            let result = (has_failed(&run, test.purpose), calls(&run));
-            run.discard(&test.context);
-            (!interrupts.is_interrupted()).then_some(result)
-        };
-        let (_, probed) = tried(&with_probes_only(&test)).filter(|(has_failed, _)| *has_failed)?;
-        let (_, first) = tried(&plain).filter(|(_, calls)| calls.is_some() && *calls != probed)?;
-        // A system that never repeats would otherwise lose a real failure here.
-        (tried(&plain)?.1 == first).then_some(())
+        has_failed(Outcome::of(&held).status, test.purpose).then_some(())?;
+        let probed = as_try(with_probes_only(&test));
+        let first = trials.run(&probed).filter(|it| has_failed(it.status, test.purpose))?;
+        trials.is_due_to_probes(first, &probed, &as_try(plain.clone()))
     };
-    if is_noticed().is_none() {
+    if is_noticed() != Some(true) {
         return Ok(held);
     }
     test.code_view.iter().for_each(|it| it.note_disturbance());
@@ -57,17 +55,98 @@ pub(in crate::one_run::run) fn unless_probes_disturb(
     Ok(run)
 }
 
+/// As [`unless_probes_disturb`], for the probes that show which functions a run reaches.
+fn unless_view_disturbs(test: PreparedTest, perform: Perform<'_>) -> Result<FinishedRun, Failure> {
+    let Some(view) = test.code_view.clone().filter(|it| it.probes.is_some()) else {
+        return perform(test);
+    };
+    let trials = Trials { perform, interrupts: test.context.count_interrupts()? };
+    let run = perform(test.clone())?;
+    // The hunt learns only from the first run.
+    let other_view = Arc::new(CodeView::new(view.probes.clone(), view.is_trusted));
+    let probed = PreparedTest { code_view: Some(other_view), ..test.clone() };
+    let plain = PreparedTest { code_view: None, ..test };
+    if !may_explain(&view, &run)
+        || trials.is_due_to_probes(Outcome::of(&run), &probed, &plain) != Some(true)
+    {
+        return Ok(run);
+    }
+    view.note_disturbance();
+    run.discard(&plain.context);
+    perform(plain)
+}
+
+/// Runs that are only compared.
+struct Trials<'a> {
+    perform: Perform<'a>,
+    interrupts: InterruptCounter,
+}
+
+#[derive(Clone, Copy)]
+struct Outcome {
+    status: Status,
+    /// `None` if the run's world did not reach its end.
+    calls: Option<(u64, Digest)>,
+}
+
+impl Outcome {
+    fn of(run: &FinishedRun) -> Outcome {
+        let calls = WorldFile::in_folder(&run.folder).map(|it| it.calls_and_trace());
+        Outcome { status: run.result().status(View::APART_IN_BATCH), calls }
+    }
+}
+
+impl Trials<'_> {
+    /// `None` after an interrupt, because a run that is cut short differs from every other.
+    fn run(&self, test: &PreparedTest) -> Option<Outcome> {
+        (!self.interrupts.is_interrupted()).then_some(())?;
+        let run = (self.perform)(test.clone()).ok()?;
+        let outcome = Outcome::of(&run);
+        run.discard(&test.context);
+        (!self.interrupts.is_interrupted()).then_some(outcome)
+    }
+
+    /// Whether its probes have given a run of the test `probed` this outcome.
+    fn is_due_to_probes(
+        &self,
+        outcome: Outcome,
+        probed: &PreparedTest,
+        plain: &PreparedTest,
+    ) -> Option<bool> {
+        let first = self.run(plain).filter(|it| it.calls.is_some() && it.calls != outcome.calls)?;
+        let second = self.run(plain)?;
+        if second.calls == first.calls {
+            return Some(true);
+        }
+        // All runs of this system differ, so only their results can tell.
+        let is_alike = |it: Outcome| it.status == outcome.status;
+        let mut is_cause = !is_alike(first) && !is_alike(second);
+        for _ in 0..PAIRS {
+            is_cause = is_cause && is_alike(self.run(probed)?) && !is_alike(self.run(plain)?);
+        }
+        Some(is_cause)
+    }
+}
+
+fn as_try(test: PreparedTest) -> PreparedTest {
+    PreparedTest { purpose: Purpose::Try(BatchPosition { number: 1, of: 1, failed: 0 }), ..test }
+}
+
 /// The test with holds at functions that keep no thread. Its run is that without them, unless a
 /// program notices their probes.
 fn with_probes_only(test: &PreparedTest) -> PreparedTest {
-    let mut test = test.clone();
-    let holds = test.fitting.test.timing.holds.iter_mut();
-    holds.filter(|it| it.function().is_some()).for_each(|it: &mut Hold| it.duration = Nanos::ZERO);
+    let mut test = PreparedTest { code_view: None, ..test.clone() };
+    let holds = &mut test.fitting.test.timing.holds;
+    // A held thread delays the entries for which other probes wait, so here these stay far longer.
+    let entries = Hold::ENTRIES_MAX.min(TRIED_ENTRIES / holds.len() as u32);
+    for hold in holds.iter_mut().filter(|it| it.function().is_some()) {
+        (hold.nth, hold.duration) = (hold.nth.max(entries), Nanos::ZERO);
+    }
     test
 }
 
-fn has_failed(run: &FinishedRun, purpose: Purpose) -> bool {
-    match run.result().status(View::APART_IN_BATCH) {
+const fn has_failed(status: Status, purpose: Purpose) -> bool {
+    match status {
         Status::Valid | Status::Interrupted => false,
         // A hunt has many such runs, and they accuse nobody.
         Status::Unknown => !matches!(purpose, Purpose::Search(_)),
@@ -87,39 +166,4 @@ fn may_explain(view: &CodeView, run: &FinishedRun) -> bool {
         _ => true,
     };
     has_failed && view.sights.get().is_none_or(|it| it.has_probes)
-}
-
-/// As [`unless_probes_disturb`], for the probes that show which functions a run reaches.
-fn unless_view_disturbs(test: PreparedTest, perform: Perform<'_>) -> Result<FinishedRun, Failure> {
-    let Some(view) = test.code_view.clone().filter(|it| it.probes.is_some()) else {
-        return perform(test);
-    };
-    let plain = PreparedTest { code_view: None, ..test.clone() };
-    // A run that the end of the budget has cut differs from every other.
-    let interrupts = plain.context.count_interrupts()?;
-    let probed = perform(test)?;
-    let differing = || {
-        (!interrupts.is_interrupted()).then_some(())?;
-        let run = may_explain(&view, &probed).then(|| perform(plain.clone()).ok())??;
-        if calls(&run).is_none() || calls(&run) == calls(&probed) {
-            run.discard(&plain.context);
-            return None;
-        }
-        Some(run)
-    };
-    let Some(first) = differing() else { return Ok(probed) };
-    // A system that never repeats would otherwise lose a real failure here.
-    let second = differing();
-    let is_cause = second.as_ref().is_some_and(|it| calls(it) == calls(&first));
-    if is_cause {
-        view.note_disturbance();
-    }
-    let (kept, other) = if is_cause { (first, probed) } else { (probed, first) };
-    second.iter().chain([&other]).for_each(|it| it.discard(&plain.context));
-    Ok(kept)
-}
-
-/// `None` if the run's world did not reach its end.
-fn calls(run: &FinishedRun) -> Option<(u64, Digest)> {
-    WorldFile::in_folder(&run.folder).map(|it| it.calls_and_trace())
 }

@@ -1,5 +1,6 @@
 //! Runs a test in a world again, and compares it with the first run.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
@@ -102,6 +103,11 @@ impl WorldFile {
     /// Number and digest of the run's system calls.
     pub(crate) const fn calls_and_trace(&self) -> (u64, Digest) {
         (self.fingerprint.calls, self.fingerprint.trace)
+    }
+
+    /// Functions at which the run in this folder has held a thread.
+    pub(crate) fn held_functions(folder: &RunFolder) -> BTreeSet<String> {
+        WorldFile::in_folder(folder).map(|it| it.fingerprint.held_functions).unwrap_or_default()
     }
 
     /// # Errors

@@ -87,7 +87,10 @@ pub(super) fn draw(
     }
     let has_commands = search.menu.offers(&search.usual, |it| it.is_command);
     let threads = search.memory.code.held.has_any().then_some(&THREADS);
+    let lacks_faults = search.given.nemesis.as_deref() == Some("none");
     let with_share = |it: &'static Load| match it.style.faults {
+        Faults::None => (it, it.share),
+        _ if lacks_faults && threads.is_some() => (it, 1),
         Faults::Maintenance if !has_commands => (&STORMS, it.share),
         _ => (it, it.share),
     };
