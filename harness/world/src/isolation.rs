@@ -8,6 +8,7 @@ mod entry;
 pub(crate) mod folders;
 pub(crate) mod hosts;
 mod keeper;
+mod listed_processors;
 mod names;
 pub(crate) mod node_data;
 mod processor;

@@ -7,6 +7,8 @@ use tribunal_history::{NodeId, Seed};
 
 use crate::HostId;
 
+/// Number of processors of a node that has several.
+pub(crate) const PROCESSORS: u32 = 4;
 /// Folder with Tribunal's files and the nodes' data.
 pub const ROOT: &str = "/run/tribunal";
 /// Place at which the folder of the run appears.

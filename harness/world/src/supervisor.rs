@@ -79,6 +79,7 @@ pub(crate) struct Setup {
     pub(crate) own_folders: Vec<PathBuf>,
     /// Namespaces of the hosts, in their order.
     pub(crate) hosts: Vec<Spaces>,
+    pub(crate) has_processors: bool,
     /// See [`WorldOptions::named_entries`](crate::WorldOptions::named_entries).
     pub(crate) named_entries: BTreeSet<String>,
     /// Unbound Unix socket in the machine's network.
@@ -145,7 +146,7 @@ pub(crate) fn supervise(setup: Setup) -> io::Result<Ending> {
         timing: timing::Timing::draw(setup.seed.child("timing")),
         branches: branches::Branches::new(setup.seed),
         holds: holds::Holds::default(),
-        has_processors: false,
+        has_processors: setup.has_processors,
         scheduler: scheduler::Scheduler::new(setup.seed.child("scheduler")),
         first,
         has_controller: setup.is_controller,

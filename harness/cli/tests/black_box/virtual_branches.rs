@@ -118,9 +118,11 @@ fn plans_that_agree_up_to_a_time_have_its_calls() {
 fn slow_test_nodes_see_several_processors_only_as_equipment() {
     let counts = "{os.cpu_count(), len(os.sched_getaffinity(0)), \
                   open('/proc/cpuinfo').read().count('vendor_id')}";
-    let Some(subject) = Subject::python(&format!("import os; assert {counts} == {{4}}")) else {
-        return;
-    };
+    let pinned = "os.sched_setaffinity(0, [3]); assert os.sched_getaffinity(0) == {3}; \
+                  assert ctypes.CDLL(None).sched_getcpu() == 3; os.sched_setaffinity(0, range(9)); \
+                  open('/sys/devices/system/cpu/cpu3/topology/core_id')";
+    let statement = format!("import ctypes, os; assert {counts} == {{4}}; {pinned}");
+    let Some(subject) = Subject::python(&statement) else { return };
     assert_ne!(subject.json("run.json")["verdict"], "valid");
     subject.run(|plan| plan["test"]["timing"]["equipment"] = json!(["processors"])).exits(0);
 }

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use cpp_demangle::{DemangleOptions, Symbol};
 
-use super::{Scope, go};
+use super::{Binary, Scope, go};
 
 /// Programs whose functions say nothing about the server that they run; without their versions.
-const INTERPRETERS: &str = "ash bash beam.smp bun busybox dash deno dotnet java lua luajit mono node \
+const INTERPRETERS: &str = "ash bash beam.smp bun busybox dash deno dotnet java lua luajit mono \
     nodejs perl php pypy python ruby sh zsh";
 const SYSTEM_LIBRARIES: [&str; 7] =
     ["ld-", "libc.", "libc-", "libc++", "libgcc_s", "libpthread", "libstdc++"];
@@ -30,6 +30,15 @@ fn file_name(path: &Path) -> &str {
 pub(crate) fn is_interpreter(program: &Path) -> bool {
     let name = file_name(program).trim_end_matches(|it: char| it.is_ascii_digit() || it == '.');
     INTERPRETERS.split_whitespace().any(|it| it == name)
+        || is_system_library(program)
+        || name == "node" && is_node_js(program)
+}
+
+/// Many servers are called `node` too.
+fn is_node_js(program: &Path) -> bool {
+    let names = Binary::open(program).and_then(|mut it| it.section(".dynstr"));
+    names
+        .is_some_and(|it| it.bytes.split(|it| *it == 0).any(|it| it.starts_with(b"_ZN4node5Start")))
 }
 
 pub(crate) fn is_system_library(library: &Path) -> bool {

@@ -75,6 +75,10 @@ fn isolate(options: &WorldOptions, program: &Path) -> Result<(Vec<Spaces>, IdleN
     folders::mount_all(options, program)
         .map_err(Step::Other("mount a private /tmp and /run").failed())?;
     names::install(&files).map_err(Step::Other("mount a private /etc/hosts").failed())?;
+    if options.has_processors {
+        super::listed_processors::complete()
+            .map_err(Step::Other("mount a private list of processors").failed())?;
+    }
     hosts::create(options.nodes)
 }
 
@@ -104,6 +108,7 @@ fn prepare(
             named_entries: options.named_entries.clone(),
             claim,
             date: options.date,
+            has_processors: options.has_processors,
             trace,
             expected,
             code_view,

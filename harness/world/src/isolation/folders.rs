@@ -94,7 +94,7 @@ fn needed_paths(options: &WorldOptions, program: &Path, working: &Path) -> Vec<P
     paths.into_iter().flat_map(chain).collect()
 }
 
-fn mount_memory(folder: &Path, bytes: u64) -> io::Result<()> {
+pub(super) fn mount_memory(folder: &Path, bytes: u64) -> io::Result<()> {
     let bytes = bytes.min(sysinfo()?.ram_total() / 2);
     let settings = format!("mode=1777,size={bytes},nr_inodes={FILES_MAX}");
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOATIME;

@@ -18,6 +18,8 @@ pub struct WorldOptions {
     pub seed: Seed,
     /// Number of nodes that get a name and a data directory.
     pub nodes: u16,
+    /// Whether the nodes see several processors.
+    pub has_processors: bool,
     /// First program. `None` starts `tribunal` itself, as the controller.
     pub program: Option<PathBuf>,
     /// Its arguments.
@@ -70,6 +72,7 @@ impl WorldOptions {
             kept: Vec::new(),
             named_entries: BTreeSet::new(),
             date: WorldOptions::USUAL_DATE,
+            has_processors: false,
             time_limit: Duration::from_secs(86_400),
             real_limit: Duration::from_secs(3_600),
             trace: None,

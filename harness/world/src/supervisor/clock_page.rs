@@ -20,6 +20,8 @@ pub(crate) const COST: usize = 1;
 pub(crate) const TIMES: usize = 2;
 /// Words with the number of readings of both clocks since then.
 pub(crate) const READINGS: usize = 4;
+/// Word with the number of the processor on which the thread seems to run.
+pub(crate) const PROCESSOR: usize = 6;
 
 const READINGS_MAX: u64 = 1000;
 pub(super) const PAGE: u64 = 4096;
@@ -52,6 +54,10 @@ impl ClockPage {
             words[TIMES + clock].store(time as u64, Relaxed);
             words[READINGS + clock].store(0, Relaxed);
         }
+    }
+
+    pub(super) fn show_processor(&self, number: u8) {
+        self.mapping.words()[PROCESSOR].store(number.into(), Relaxed);
     }
 
     /// Number of readings of each clock. It is bounded even if a program has overwritten the page.

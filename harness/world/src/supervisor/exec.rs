@@ -16,6 +16,7 @@ use super::memory::Memory;
 use super::random_device;
 use super::shortcuts::layout::{AREA, SIZE};
 use super::stops::{Stop, result_of, scratch};
+use super::threads::Thread;
 use crate::HostId;
 use crate::sys::tracing;
 use crate::sys::traps::ARCH_SET_CPUID;
@@ -49,7 +50,7 @@ impl World {
     pub(super) fn exec(&mut self, call: &Call) -> Handled {
         self.run_exec(call)?;
         let id = call.process;
-        let was_controller = self.thread(call.thread).is_controller;
+        let Thread { is_controller: was_controller, affinity, .. } = *self.thread(call.thread);
         self.finish_call(call, Some(0));
         // The only thread has the id of its process now.
         for thread in self.process(id).threads.clone() {
@@ -58,7 +59,9 @@ impl World {
         self.forget_program(id);
         self.wake_changed_futexes(call.host);
         let is_controller = id == self.first && self.has_controller;
-        let prepared = self.add_thread(id, id, is_controller).and_then(|()| self.equip_program(id));
+        let prepared = self
+            .add_thread(id, id, (is_controller, affinity))
+            .and_then(|()| self.equip_program(id));
         match prepared {
             Ok(()) => self.thread(id).may_have_signal = true,
             Err(Errno::ENOEXEC) => self.fail(format!("{} is a 32-bit program", self.describe(id))),

@@ -115,7 +115,7 @@ impl World {
         self.add_process(self.first, Member { host: HostId::CONTROLLER, program: 0 })?;
         self.add_outside_descriptors(self.first);
         // Before its `exec` it runs our code, at addresses that differ between runs.
-        self.add_thread(self.first, self.first, true)
+        self.add_thread(self.first, self.first, (true, None))
     }
 
     /// Adds the thread or process that `creator` has just made.
@@ -130,10 +130,11 @@ impl World {
         let id = Pid::from_raw(ptrace::getevent(creator)? as i32);
         self.await_stop(id);
         let thread = self.thread(creator);
-        let (parent, is_controller) = (thread.process, thread.is_controller);
+        let (parent, is_controller, affinity) =
+            (thread.process, thread.is_controller, thread.affinity);
         let (number, flags) = (thread.registers.orig_rax as i64, thread.registers.rdi as i32);
         if number == libc::SYS_clone && flags & libc::CLONE_THREAD != 0 {
-            return self.add_thread(id, parent, is_controller);
+            return self.add_thread(id, parent, (is_controller, affinity));
         }
         thread.absence = is_vfork.then_some(super::threads::Absence::Vfork);
         let chosen = thread.next_child.take();
@@ -151,7 +152,7 @@ impl World {
         for (fd, file) in self.process(parent).descriptors.clone() {
             self.set_descriptor(id, fd, Some(file));
         }
-        self.add_thread(id, id, is_controller)
+        self.add_thread(id, id, (is_controller, affinity))
     }
 
     pub(super) fn end_absence(&mut self, id: Pid) {

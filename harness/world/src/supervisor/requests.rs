@@ -5,7 +5,7 @@ use std::io;
 use nix::sys::statvfs::statvfs;
 use serde::Serialize;
 use tribunal_cluster::NodeOutage;
-use tribunal_history::{Branch, MachinePart, Nanos, NodeId, WorldTiming};
+use tribunal_history::{Branch, Nanos, NodeId, WorldTiming};
 
 use super::World;
 use super::call::Call;
@@ -59,7 +59,6 @@ impl World {
         for Branch { at, seed } in timing.branches {
             self.branches.add(self.origin.world_time(at), seed);
         }
-        self.has_processors = timing.equipment.contains(&MachinePart::Processors);
         self.holds = Holds::new(timing.holds);
     }
 

@@ -1,5 +1,7 @@
 //! State of a traced thread.
 
+use std::num::NonZeroU8;
+
 use libc::user_regs_struct as Registers;
 use nix::unistd::Pid;
 
@@ -53,6 +55,15 @@ pub(super) struct Thread {
     pub(super) next_child: Option<Member>,
     /// Answer to its latest request.
     pub(super) answer: Vec<u8>,
+    /// Processors that it has chosen among several, as bits.
+    pub(super) affinity: Option<NonZeroU8>,
+}
+
+impl Thread {
+    /// Number of the processor on which it seems to run.
+    pub(super) fn processor(&self) -> u8 {
+        self.affinity.map_or(0, |it| it.trailing_zeros() as u8)
+    }
 }
 
 /// Reason why a thread cannot be resumed.
@@ -77,7 +88,7 @@ impl World {
         &mut self,
         id: Pid,
         process: Pid,
-        is_controller: bool,
+        (is_controller, affinity): (bool, Option<NonZeroU8>),
     ) -> nix::Result<()> {
         let registers = nix::sys::ptrace::getregs(id)?;
         let owner = self.processes.get_mut(&process).ok_or(nix::Error::ESRCH)?;
@@ -107,6 +118,7 @@ impl World {
             busy: 0,
             next_child: None,
             answer: Vec::new(),
+            affinity,
         };
         self.threads.insert(id, Box::new(thread));
         self.wake(id);

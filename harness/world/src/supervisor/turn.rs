@@ -68,7 +68,9 @@ impl World {
         let thread = self.thread(id);
         thread.last_event = None;
         let (host, cost) = (thread.host, if thread.is_controller { 0 } else { READING_COST });
+        let processor = thread.processor();
         self.show_clocks(host, cost);
+        self.page.show_processor(processor);
         traps::renew();
         self.offer_shortcuts(id);
         self.resume_watched(id, signal);

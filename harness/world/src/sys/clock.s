@@ -9,11 +9,13 @@ TRIBUNAL_WORLD_CLOCK:
 .balign 8
     jmp .Lworld_time
 .balign 8
-    xor eax, eax                    // getcpu
-    test rdi, rdi
+    test rdi, rdi                   // getcpu
     jz .Lworld_cpu_done
+    movabs r8, {processor}
+    mov eax, [r8]
     mov [rdi], eax
 .Lworld_cpu_done:
+    xor eax, eax
     test rsi, rsi
     jz .Lworld_return
     mov [rsi], eax

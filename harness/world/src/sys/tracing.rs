@@ -169,6 +169,7 @@ std::arch::global_asm!(
     cost = const clock_page::COST * 8,
     times = const clock_page::TIMES * 8,
     readings = const clock_page::READINGS * 8,
+    processor = const START + 8 * clock_page::PROCESSOR as u64,
     sched_yield = const libc::SYS_sched_yield,
     clock_gettime = const libc::SYS_clock_gettime,
 );

@@ -23,7 +23,7 @@ struct Node(Tribunal, PathBuf);
 impl Node {
     fn built(flags: &str) -> Option<Node> {
         let tribunal = has_worlds().then(Tribunal::new)?;
-        let program = tribunal.store().with_file_name("node-of-ids");
+        let program = tribunal.store().with_file_name("node");
         let node = Node(tribunal, program);
         node.build(flags);
         Some(node)
@@ -63,7 +63,7 @@ fn a_hunt_names_the_code_that_no_run_entered() {
     assert_eq!([share(&report, "node::ids"), share(&report, "node::backup")], [[1, 1], [0, 2]]);
     assert!(report["code"][0]["unentered"].to_string().contains("node::backup"));
     let page = fs::read_to_string(report["page"].as_str().unwrap()).unwrap();
-    assert!(page.contains("<td>node-of-ids</td><td>node::backup</td><td>2</td></tr>"));
+    assert!(page.contains("<td>node</td><td>node::backup</td><td>2</td></tr>"));
 }
 
 #[test]

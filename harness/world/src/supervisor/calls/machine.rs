@@ -1,17 +1,18 @@
 //! Calls that ask about the machine, or for random bytes. Every host has one processor and 4 GiB.
 
+use std::num::NonZeroU8;
+
 use nix::errno::Errno;
 use nix::unistd::Pid;
 use tribunal_tracer::Clock;
 
 use crate::ids::SECOND;
+use crate::layout::PROCESSORS;
 use crate::supervisor::World;
 use crate::supervisor::call::{Call, DONE, Handled, Outcome};
 use crate::supervisor::memory::Buffers;
 
 pub(super) const MEMORY: u64 = 4 << 30;
-/// Number of processors of a node that has several.
-const PROCESSORS: u32 = 4;
 /// Number of random bytes that one call gets.
 const RANDOM_MAX: usize = 32 << 20;
 /// Size of each text in a `utsname`; the second is the host's name.
@@ -59,17 +60,26 @@ impl World {
         if self.has_processors && call.host.node().is_some() { PROCESSORS } else { 1 }
     }
 
-    /// The seed schedules the threads, so wishes have no effect.
+    /// The seed schedules the threads, so wishes change only what these calls answer.
     pub(super) fn scheduling(&mut self, call: &Call) -> Handled {
+        let all = (1_u8 << self.processors_of(call)) - 1;
+        let named = Some(Pid::from_raw(call.int(0))).filter(|it| self.threads.contains_key(it));
+        let named = named.unwrap_or(call.thread);
         match call.number {
             libc::SYS_getcpu => {
-                let mut results = call.args[..2].iter().filter(|at| **at != 0);
-                results.try_for_each(|at| call.memory.write_int(*at, 0)).and(DONE)
+                let values = [self.thread(call.thread).processor().into(), 0];
+                let mut results = call.args.iter().zip(values).filter(|(at, _)| **at != 0);
+                results.try_for_each(|(at, value)| call.memory.write_int(*at, value)).and(DONE)
+            }
+            libc::SYS_sched_setaffinity if all > 1 => {
+                let mask = call.memory.bytes(call.args[2], 1)?[0] & all;
+                self.thread(named).affinity = Some(NonZeroU8::new(mask).ok_or(Errno::EINVAL)?);
+                DONE
             }
             libc::SYS_sched_getaffinity if call.int(1) < 8 => Err(Errno::EINVAL),
             libc::SYS_sched_getaffinity => {
-                let mask = (1 << self.processors_of(call)) - 1;
-                call.memory.write_words(call.args[2], &[mask]).map(|()| Outcome::Return(8))
+                let mask = self.thread(named).affinity.map_or(all, NonZeroU8::get);
+                call.memory.write_words(call.args[2], &[mask.into()]).map(|()| Outcome::Return(8))
             }
             libc::SYS_getpriority => Ok(Outcome::Return(USUAL_PRIORITY)),
             _ => DONE,

@@ -126,6 +126,15 @@ fn slow_test_probes_accuse_no_program_that_never_repeats() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_failure_of_only_the_first_run_is_not_put_down_to_probes() {
+    let Some(node) = Node::built("") else { return };
+    let habit = node.0.file("habit", "repeats-until-cached");
+    let hunted = node.hunt(habit.to_str().unwrap(), "--runs 2 --seed 1", 1);
+    assert!(!hunted["notes"].to_string().contains("notices the probes"), "{hunted}");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn slow_test_a_probe_that_another_hold_has_kept_for_longer_accuses_no_program() {
     let Some(node) = Node::built("") else { return };
     let holds = [hold("node::field", 1, 700), hold(NEXT, 3, 1)];
@@ -143,7 +152,11 @@ fn slow_test_a_regression_test_passes_only_if_its_hold_keeps_a_thread() {
     let test = node.0.file("regression.json", &stored(&node.0, "regression.json"));
     let retest = |name| node.call(&habit(name), &format!("run --plan {} --runs 2", test.display()));
     retest("races").exits(1);
-    retest("plain").exits(0);
+    let mut file: Value = serde_json::from_str(&fs::read_to_string(&test).unwrap()).unwrap();
+    let holds = file["plan"]["timing"]["holds"].as_array_mut().unwrap();
+    holds.push(hold("node::renamed_since", 1, 1));
+    let other = node.0.file("other.json", &file.to_string());
+    node.call(&habit("plain"), &format!("run --plan {} --runs 2", other.display())).exits(0);
     for name in ["inlines", "checks-as-it-serves"] {
         retest(name).exits(2).prints("no run held a thread at node::ids::next");
     }

@@ -53,6 +53,10 @@ fn field<'a>(line: &'a str, name: &str) -> &'a str {
 fn main() {
     let habit = std::env::args().nth(1).unwrap();
     let habit = std::fs::read_to_string(&habit).unwrap_or(habit);
+    if habit == "repeats-until-cached" {
+        std::fs::write(std::env::args().nth(1).unwrap(), "plain").unwrap();
+    }
+    let habit = habit.trim_end_matches("-until-cached");
     if habit.ends_with("-unrepeatably") {
         let number: u64;
         unsafe { std::arch::asm!("rdrand {}", out(reg) number) };

@@ -156,7 +156,13 @@ impl ReachedCode {
     /// Figures of the programs that this machine has, and whose functions have names.
     pub(super) fn summary(&self) -> Vec<ProgramReach> {
         let present = self.programs.iter().filter(|(path, it)| it.is_at(path));
-        present.map(|(path, it)| it.summary(path)).filter(|it| it.all.functions > 0).collect()
+        let summary = |(path, program): (&PathBuf, &Program)| {
+            let is_unique =
+                self.programs.values().filter(|it| it.name == program.name).count() == 1;
+            let name = if is_unique { program.name.clone() } else { path.display().to_string() };
+            program.summary(path, &name)
+        };
+        present.map(summary).filter(|it| it.all.functions > 0).collect()
     }
 
     /// Reason why a hunt in worlds has no figures.
@@ -167,7 +173,9 @@ impl ReachedCode {
                 "a program notices the probes in its code, so runs go without them"
             }
             Probing::Refused => "the kernel does not let Tribunal write to the programs' memory",
-            _ if self.programs.is_empty() => "no node runs a native program from outside its data",
+            _ if self.programs.is_empty() => {
+                "no node starts a native program directly, other than from its data or its /tmp"
+            }
             _ if self.programs.iter().any(|(path, it)| !it.functions(path).is_empty()) => {
                 return None;
             }
@@ -208,7 +216,7 @@ impl Program {
         named.map(|(scope, address)| (*address, scope.name.clone())).collect()
     }
 
-    fn summary(&self, path: &Path) -> ProgramReach {
+    fn summary(&self, path: &Path, name: &str) -> ProgramReach {
         let count = |name: &str, functions: &[(Scope, u64)]| {
             let named = functions.chunk_by(|one, next| one.0 == next.0);
             let reached =
@@ -229,7 +237,7 @@ impl Program {
         }
         let (packages, unentered) =
             (largest(packages, PACKAGES_MAX), largest(unentered, UNENTERED_MAX));
-        ProgramReach::new(count(&self.name, all), packages, unentered)
+        ProgramReach::new(count(name, all), packages, unentered)
     }
 }
 

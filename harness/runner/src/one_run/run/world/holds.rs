@@ -34,8 +34,14 @@ pub(super) fn note(
         [] => "none, because no hold kept a thread during the load".to_owned(),
         _ => listed(texts.into_iter()),
     }));
-    // A hunt has its names from other runs, which may have started other programs.
-    if !matches!(test.purpose, Purpose::Search(_) | Purpose::Try(_)) {
+    let may_lack_some = match test.purpose {
+        Purpose::Single | Purpose::Batch(_) => false,
+        // Its file says which of its holds matter.
+        Purpose::Regression(_) => !functions.held.is_empty(),
+        // A hunt has its names from other runs, which may have started other programs.
+        Purpose::Search(_) | Purpose::Replay(_) | Purpose::Try(_) => true,
+    };
+    if !may_lack_some {
         output.summary.gates.extend(unusable(functions));
     }
     let mut all = pauses(held);

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use tribunal_cluster::ClusterError;
 use tribunal_engine::{RunFolder, RunOutput, log_excerpts};
-use tribunal_history::{Digest, Nanos, with_thousands};
+use tribunal_history::{Digest, MachinePart, Nanos, with_thousands};
 use tribunal_world::{Ending, Interrupter, Looking, RunningWorld, WorldOptions};
 
 use super::controller::{
@@ -142,6 +142,8 @@ impl Launch<'_> {
         let plan = &self.prepared.plan;
         let mut options = WorldOptions::new(plan.seed, vec![CONTROLLER_COMMAND.into()]);
         options.nodes = plan.nodes;
+        options.has_processors =
+            self.prepared.test().timing.equipment.contains(&MachinePart::Processors);
         for name in self.prepared.system.folder().map(|it| it.variables()).unwrap_or_default() {
             options.env.retain(|(other, _)| *other != *name);
             options.env.extend(std::env::var_os(&name).map(|value| (name.into(), value)));

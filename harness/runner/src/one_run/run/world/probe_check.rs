@@ -116,7 +116,8 @@ impl Trials<'_> {
         let first = self.run(plain).filter(|it| it.calls.is_some() && it.calls != outcome.calls)?;
         let second = self.run(plain)?;
         if second.calls == first.calls {
-            return Some(true);
+            // The first run may have differed for another reason, such as a cache that it filled.
+            return Some(self.run(probed)?.calls != first.calls);
         }
         // All runs of this system differ, so only their results can tell.
         let is_alike = |it: Outcome| it.status == outcome.status;
