@@ -9,6 +9,7 @@ elected. So a read first publishes a marker, and accepts only an answer that cov
 import json
 import os
 import time
+from contextlib import closing, suppress
 from typing import Any
 
 from tribunal_client import Client, Fail, Node, Tcp, serve
@@ -20,6 +21,8 @@ MARKER = "marker"
 # Fewest nodes of this folder, and most copies that JetStream keeps.
 COPIES_MIN, COPIES_MAX = 3, 5
 NO_SUITABLE_PEERS = 10005
+# Time after which `setup` asks again.
+SETUP_SECONDS = 3
 
 
 class ServerError(Exception):
@@ -34,6 +37,7 @@ class Sets(Client):
     """Connection to one server."""
 
     def __init__(self, node: Node) -> None:
+        self.node = node
         self.tcp = Tcp(node)
         self.reader = self.tcp.socket.makefile("rb")
         self.sync = node.options.get("sync") != "0"
@@ -105,14 +109,18 @@ class Sets(Client):
             "max_msgs_per_subject": self.markers_kept,
             "num_replicas": min(COPIES_MAX, max(COPIES_MIN, len(self.server["connect_urls"]))),
         }
-        # A new leader may not have heard of all servers yet. The time limit of `setup` ends this.
+        # A new leader may drop the request, or not have heard of all servers yet. The time limit
+        # of `setup` ends this.
         while True:
-            try:
-                self.request(f"$JS.API.STREAM.CREATE.{STREAM}", json.dumps(stream))
-                return
-            except ServerError as error:
-                if error.code != NO_SUITABLE_PEERS:
-                    raise
+            # A connection cannot be read again after a timeout.
+            with closing(Sets(self.node)) as other, suppress(TimeoutError):
+                other.tcp.socket.settimeout(SETUP_SECONDS)
+                try:
+                    other.request(f"$JS.API.STREAM.CREATE.{STREAM}", json.dumps(stream))
+                    return
+                except ServerError as error:
+                    if error.code != NO_SUITABLE_PEERS:
+                        raise
             time.sleep(0.2)
 
     def role(self) -> tuple[str, int]:
