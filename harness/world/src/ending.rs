@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::{Nanos, NodeId};
+use tribunal_history::{Hold, Nanos, NodeId};
 
 use crate::{Divergence, HostId};
 
@@ -92,8 +92,8 @@ pub struct ProcessorUse {
 /// What became of the functions that the holds of a run name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamedFunctions {
-    /// A thread was held at these.
-    pub held: BTreeSet<String>,
+    /// Holds that have met a thread, each as one that waits only in that moment. They give the same run.
+    pub met: Vec<Hold>,
     /// No program of the load has these among its own.
     pub missing: BTreeSet<String>,
     /// The first instructions of these have ruled out a hold.

@@ -50,6 +50,7 @@ pub(super) fn may_be_own(symbol: &str) -> bool {
     let is_mangled = symbol.starts_with("_Z") || symbol.starts_with("_R");
     (is_mangled || !symbol.starts_with('_'))
         && !symbol.contains(".cold")
+        && symbol != "rust_eh_personality"
         && !symbol.starts_with(THUNK)
         && !STANDARD_SYMBOLS.iter().any(|it| symbol.starts_with(it))
 }

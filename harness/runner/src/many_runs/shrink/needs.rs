@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use tribunal_history::{
     Action, Direction, DiskFault, Effect, FaultFamily, FaultId, FaultRecord, FaultSpec, Hold, Link,
-    Nanos, PartitionShape, Phase, Place, PlannedKind, Targets,
+    MachinePart, Nanos, PartitionShape, Phase, Place, PlannedKind, Targets,
 };
 
 use super::oracle::{FailedRun, load_start};
@@ -61,6 +61,13 @@ pub(super) fn needs_among(run: &FinishedRun, shown: Option<&Needed>) -> String {
                 sentence += &format!(" {}", Vec::from_iter(places).join(" and "));
             }
         }
+    }
+    let timing = &run.record.test().timing;
+    // Holds at functions bring them, and shrinking does not try without.
+    if timing.equipment.contains(&MachinePart::Processors)
+        && timing.holds.iter().all(|it| it.function().is_none())
+    {
+        sentence += ", perhaps on several processors";
     }
     match run.trial.plan.options.get(CRASH_MODEL).filter(|_| loses_data) {
         Some(model) if shown.is_some_and(|it| !it.has_crash_model) => {

@@ -9,10 +9,13 @@ use nix::unistd::Pid;
 use tribunal_history::{Hold, HoldPlace, Nanos, NodeId};
 
 use super::counts;
-use crate::HostId;
 use crate::code::plain_name;
 use crate::supervisor::World;
 use crate::supervisor::code::Entered;
+use crate::{HeldThread, HostId};
+
+/// Time over which holds are added up.
+const WINDOW: Nanos = Nanos::from_secs(1);
 
 #[derive(Default)]
 pub(super) struct FunctionHolds {
@@ -24,6 +27,8 @@ pub(super) struct FunctionHolds {
     names: BTreeMap<usize, BTreeMap<u64, String>>,
     /// Functions whose first instructions allow no probe, or none that stays.
     unfit: BTreeSet<String>,
+    /// Time of the latest counted entry, and the entries at that time by node and function.
+    latest: (Nanos, BTreeMap<(NodeId, String), u32>),
 }
 
 impl FunctionHolds {
@@ -49,6 +54,17 @@ impl FunctionHolds {
         self.unfit.extend(self.name(program, address).map(str::to_owned));
     }
 
+    /// Returns the number of this entry among those that its node has made at this time.
+    fn number_of(&mut self, entered: &Entered, now: Nanos) -> Option<u32> {
+        let name = self.name(entered.program, entered.address)?.to_owned();
+        if self.latest.0 != now {
+            self.latest = (now, BTreeMap::new());
+        }
+        let count = self.latest.1.entry((entered.node, name)).or_default();
+        *count += 1;
+        Some(*count)
+    }
+
     /// Positions of the holds that wait for this entry.
     fn waiting_for(&self, entered: &Entered) -> Vec<usize> {
         let Some(name) = self.name(entered.program, entered.address) else { return Vec::new() };
@@ -59,6 +75,18 @@ impl FunctionHolds {
 
 fn is_open(hold: &Hold, node: NodeId) -> bool {
     hold.nth > 0 && counts(hold, Nanos::MAX, node)
+}
+
+/// Whether a further hold would make the recent ones a pause, or a wait that a watchdog may notice.
+/// Nobody can plan when holds meet their functions, and one request may pass all of them.
+fn adds_up(earlier: &[HeldThread], (node, now): (NodeId, Nanos), duration: Nanos) -> bool {
+    let recent = earlier.iter().rev().take_while(|it| now < it.began + WINDOW);
+    let sum = |is_counted: &dyn Fn(&HeldThread) -> bool| {
+        Nanos(recent.clone().filter(|it| is_counted(it)).map(|it| it.lasted.0).sum())
+    };
+    let (brief, own) = (sum(&|it| it.lasted <= Hold::BRIEF_MAX), sum(&|it| it.node == node));
+    duration <= Hold::BRIEF_MAX && brief + duration > Hold::BRIEF_SUM_MAX
+        || own > Nanos::ZERO && own < WINDOW && own + duration >= WINDOW
 }
 
 impl World {
@@ -118,15 +146,24 @@ impl World {
         entered: &Entered,
     ) -> Option<usize> {
         self.holds.are_on.then_some(())?;
-        let holds = &mut self.holds.functions;
+        let (holds, at) = (&mut self.holds.functions, self.origin.history_time(self.now));
+        let nth = holds.number_of(entered, at)?;
         let mut met = holds.waiting_for(entered);
         met.retain(|at| {
             holds.all[*at].nth -= 1;
             holds.all[*at].nth == 0
         });
         // A hold without a duration only tries whether the program notices its probe.
-        met.retain(|at| holds.all[*at].duration > Nanos::ZERO);
+        met.retain(|it| holds.all[*it].duration > Nanos::ZERO);
+        met.retain(|it| !adds_up(&self.ending.holds, (entered.node, at), holds.all[*it].duration));
         let longest = met.into_iter().max_by_key(|at| holds.all[*at].duration);
+        let node = Some(entered.node);
+        self.ending.functions.met.extend(longest.map(|it| Hold {
+            at,
+            node,
+            nth,
+            ..holds.all[it].clone()
+        }));
         match longest {
             None => self.keep_probe(id, entered),
             Some(_) if self.awaits_entry(entered) => _ = entered.put_probe_back(id),
@@ -152,10 +189,6 @@ impl World {
     /// Begins the hold that [`World::count_entry`] has returned.
     pub(in crate::supervisor) fn hold_at_entry(&mut self, id: Pid, hold: usize) {
         let Hold { place, duration, .. } = &self.holds.functions.all[hold];
-        self.ending
-            .functions
-            .held
-            .extend(self.holds.functions.all[hold].function().map(str::to_owned));
         self.begin_hold(id, place.to_string(), Hold::DURATION_MAX.min(*duration));
         self.thread(id).was_held_at_entry = true;
     }
@@ -180,6 +213,7 @@ impl World {
         }
         let listed = &mut self.ending.functions;
         listed.missing = missing.into_iter().map(str::to_owned).collect();
-        listed.unfit = unfit.difference(&listed.held).cloned().collect();
+        let is_met = |name: &str| listed.met.iter().any(|it| it.function() == Some(name));
+        listed.unfit = unfit.iter().filter(|it| !is_met(it)).cloned().collect();
     }
 }

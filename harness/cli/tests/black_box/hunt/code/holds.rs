@@ -80,6 +80,17 @@ fn slow_test_a_hold_that_keeps_no_thread_changes_no_call() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_holds_at_functions_do_not_add_up() {
+    let Some(node) = Node::built("") else { return };
+    let holds =
+        |count, millis| Vec::from_iter((1..=count).map(|it| hold("node::field", it, millis)));
+    // The result names six holds.
+    node.run("plain", &holds(15, 10)).prints("; and 4 more.");
+    assert_eq!(node.run("plain", &holds(3, 450)).stdout.matches("for 450 ms").count(), 2);
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn slow_test_a_wrong_hold_gives_no_pass() {
     let Some(node) = Node::built("") else { return };
     node.run("plain", &[hold("node::ids::nxet", 1, 9)])
@@ -126,6 +137,13 @@ fn slow_test_probes_accuse_no_program_that_never_repeats() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_probes_hide_no_failure() {
+    let Some(node) = Node::built("") else { return };
+    node.hunt("repeats-unless-patched", "--runs 2 --seed 1", 1);
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn slow_test_a_failure_of_only_the_first_run_is_not_put_down_to_probes() {
     let Some(node) = Node::built("") else { return };
     let habit = node.0.file("habit", "repeats-until-cached");
@@ -135,10 +153,19 @@ fn slow_test_a_failure_of_only_the_first_run_is_not_put_down_to_probes() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn slow_test_a_probe_that_another_hold_has_kept_for_longer_accuses_no_program() {
+fn slow_test_a_probe_that_only_another_hold_exposes_accuses_no_program() {
     let Some(node) = Node::built("") else { return };
     let holds = [hold("node::field", 1, 700), hold(NEXT, 3, 1)];
     node.run("checks-late", &holds).exits(0).prints("notices changes of its code");
+    let holds = [hold(NEXT, 3, 9), hold("node::backup::save", 1, 1)];
+    node.run("checks-after-a-wait", &holds).exits(0).prints("at the entry of node::ids::next");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_race_counts_although_its_program_checks_its_code_later() {
+    let Some(node) = Node::built("") else { return };
+    node.run("races-and-checks-late", &[hold(NEXT, 3, 9)]).exits(1).prints("duplicate");
 }
 
 #[test]
@@ -180,6 +207,7 @@ fn assert_race_is_found(language: &str, compiler: &str, function: &str) {
     let report = call(&format!("{hunt} --shrink-budget 0")).exits(1).stdout.clone();
     let report: Value = serde_json::from_str(&report).unwrap();
     assert_eq!(report["findings"][0]["repeats_exactly"], true, "{report}");
+    assert!(!report["notes"].to_string().contains("notices the probes"), "{report}");
     let run = fs::read_dir(tribunal.store().join("runs")).unwrap().next().unwrap().unwrap().path();
     assert!(fs::read_to_string(run.join("test.json")).unwrap().contains(function));
     call(&format!("run --plan {} --option fixed=1", run.display()))

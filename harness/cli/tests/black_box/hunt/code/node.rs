@@ -63,10 +63,12 @@ fn main() {
         eprintln!("{number}");
     }
     let habit = habit.trim_end_matches("-unrepeatably");
+    let is_unpatched = unsafe { *(backup::save as *const u8) } != 0xf4;
+    let habit = if habit == "repeats-unless-patched" && is_unpatched { "repeats" } else { habit };
     match habit {
         "backs-up" => _ = (backup::save(), backup::restore()),
         "checks-its-code" => assert_ne!(unsafe { *(backup::save as *const u8) }, 0xf4),
-        "checks-late" => {
+        "checks-late" | "races-and-checks-late" => {
             std::thread::spawn(|| {
                 std::thread::sleep(std::time::Duration::from_millis(600));
                 if unsafe { *(ids::next as *const u8) } == 0xf4 {
@@ -94,7 +96,11 @@ fn main() {
         let [from, to, kind, number] = ["src", "dest", "type", "msg_id"].map(|it| field(&line, it));
         let (kind, began) = (kind.trim_matches('"'), std::time::Instant::now());
         let id = if habit == "inlines" { count } else { ids::next(count, habit == "repeats") };
-        let id = id - u64::from(habit == "races" && began.elapsed().as_millis() >= 5);
+        let was_held = began.elapsed().as_millis() >= 5;
+        if was_held && habit == "checks-after-a-wait" {
+            assert_ne!(unsafe { *(backup::save as *const u8) }, 0xf4);
+        }
+        let id = id - u64::from(was_held && habit.starts_with("races"));
         let body = format!(r#""type":"{kind}_ok","in_reply_to":{number},"id":{id}"#);
         println!(r#"{{"src":{to},"dest":{from},"body":{{{body}}}}}"#);
     }

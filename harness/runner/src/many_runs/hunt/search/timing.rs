@@ -52,12 +52,9 @@ fn add_function_holds(
     let times = if kind == Frequency::Steady {
         spread(load, FUNCTIONS_MAX, duration, source)
     } else {
-        // They wait from the start, and so may all meet threads within one second.
-        let sum = match may_pause(source) {
-            true if kind == Frequency::Rare => LONG_MAX.times(RARE_PER_MET),
-            true => LONG_MAX,
-            false => Hold::BRIEF_SUM_MAX,
-        };
+        // They wait from the start, and the world drops those that would add up within a second.
+        let sum = if duration > Hold::BRIEF_MAX { LONG_MAX } else { Hold::BRIEF_SUM_MAX };
+        let sum = sum.times(if kind == Frequency::Rare { RARE_PER_MET } else { 1 });
         vec![Nanos::ZERO; (sum.0 / duration.0).min(FUNCTIONS_MAX) as usize]
     };
     let mut names = source.functions().draw(kind, times.len(), source.random);
@@ -95,7 +92,7 @@ fn load_of(candidate: &Candidate, source: &Sequences<'_>) -> Nanos {
 /// Times of up to `most` holds, in order.
 fn spread(load: Nanos, most: u64, duration: Nanos, source: &mut Sequences<'_>) -> Vec<Nanos> {
     // Most of the load should run freely, and brief holds must not add up to a pause.
-    let room = duration.times(if may_pause(source) { 3 } else { 13 });
+    let room = duration.times(if duration > Hold::BRIEF_MAX { 3 } else { 13 });
     let count = (load.max(Nanos::from_secs(1)).0 / room.0).min(most);
     let time = |number| {
         // Long holds that follow each other closely would excuse a crash.

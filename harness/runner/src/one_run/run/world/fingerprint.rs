@@ -6,7 +6,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use tribunal_cluster::LEDGER_FILE;
 use tribunal_engine::RunFolder;
-use tribunal_history::Digest;
+use tribunal_history::{Digest, Hold};
 use tribunal_world::Ending;
 
 use crate::one_run::store::bundle::described;
@@ -34,9 +34,9 @@ pub(super) struct Fingerprint {
     /// SHA-256 of each program and library, by its path.
     pub(super) programs: BTreeMap<String, String>,
     pub(super) surroundings: BTreeMap<String, String>,
-    /// Functions at which a thread was held.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(super) held_functions: BTreeSet<String>,
+    /// Holds at functions that have met a thread, each as one that waits only in that moment.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) met_holds: Vec<Hold>,
 }
 
 impl Fingerprint {
@@ -53,7 +53,7 @@ impl Fingerprint {
             files,
             programs: programs.collect(),
             surroundings: super::surroundings::current(),
-            held_functions: ending.functions.held.clone(),
+            met_holds: ending.functions.met.clone(),
         }
     }
 

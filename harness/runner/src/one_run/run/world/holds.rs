@@ -37,7 +37,7 @@ pub(super) fn note(
     let may_lack_some = match test.purpose {
         Purpose::Single | Purpose::Batch(_) => false,
         // Its file says which of its holds matter.
-        Purpose::Regression(_) => !functions.held.is_empty(),
+        Purpose::Regression(_) => !functions.met.is_empty(),
         // A hunt has its names from other runs, which may have started other programs.
         Purpose::Search(_) | Purpose::Replay(_) | Purpose::Try(_) => true,
     };

@@ -8,9 +8,12 @@ use super::WorldFile;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
+use crate::one_run::identity::Conditions;
 use crate::one_run::plan::{CodeView, PreparedTest, Purpose};
-use crate::one_run::run::FinishedRun;
+use crate::one_run::run::{FinishedRun, Violation};
 
+const WITH_FEWER_HOLDS: &str =
+    "a program notices changes of its code, so the run has only the holds that met a thread before";
 const WITHOUT_HOLDS: &str =
     "a program notices changes of its code, so the run has no holds at functions";
 /// Number of further pairs of runs, with and without probes, for a system that does not repeat.
@@ -35,24 +38,49 @@ pub(in crate::one_run::run) fn unless_probes_disturb(
         return unless_view_disturbs(test, perform);
     }
     let trials = Trials { perform, interrupts: test.context.count_interrupts()? };
-    let held = unless_view_disturbs(test.clone(), perform)?;
-    let mut plain = PreparedTest { code_view: None, ..test.clone() };
-    plain.fitting.test.timing.holds.retain(|it| it.function().is_none());
-    let is_noticed = || {
-        has_failed(Outcome::of(&held).status, test.purpose).then_some(())?;
-        let probed = as_try(with_probes_only(&test));
-        let first = trials.run(&probed).filter(|it| has_failed(it.status, test.purpose))?;
-        trials.is_due_to_probes(first, &probed, &as_try(plain.clone()))
-    };
-    if is_noticed() != Some(true) {
-        return Ok(held);
+    let mut run = unless_view_disturbs(test.clone(), perform)?;
+    for replacement in [with_narrow_holds, without_holds] {
+        let outcome = Some(Outcome::of(&run)).filter(|it| has_failed(it.status, test.purpose));
+        let Some((next, remark)) = outcome.and_then(|it| replacement(&trials, &test, (&run, &it)))
+        else {
+            continue;
+        };
+        test.code_view.iter().for_each(|it| it.note_disturbance());
+        run.discard(&test.context);
+        run = perform(next)?;
+        run.trial.health.push(GateKind::Remark.row(remark));
+        run.unsaved = run.unsaved.take().or(run.write_again().err().map(|it| it.to_string()));
     }
-    test.code_view.iter().for_each(|it| it.note_disturbance());
-    held.discard(&test.context);
-    let mut run = perform(plain)?;
-    run.trial.health.push(GateKind::Remark.row(WITHOUT_HOLDS));
-    run.unsaved = run.unsaved.take().or(run.write_again().err().map(|it| it.to_string()));
     Ok(run)
+}
+
+/// The test with probes only in the moments in which this run has held threads, if that removes
+/// its failure.
+fn with_narrow_holds(
+    trials: &Trials<'_>,
+    test: &PreparedTest,
+    (run, outcome): (&FinishedRun, &Outcome),
+) -> Option<(PreparedTest, &'static str)> {
+    let narrow = with_holds(test, WorldFile::in_folder(&run.folder)?.fingerprint.met_holds);
+    let tried = as_try(narrow.clone());
+    let first =
+        trials.run(&tried).filter(|it| it.calls.is_some() && !outcome.is_repeated_by(it))?;
+    // In a system that never repeats, those moments mean nothing.
+    (trials.run(&tried)?.calls == first.calls).then_some(())?;
+    let wide = as_try(PreparedTest { code_view: None, ..test.clone() });
+    outcome.is_repeated_by(&trials.run(&wide)?).then_some((narrow, WITH_FEWER_HOLDS))
+}
+
+/// The test without holds at functions, if their probes alone cause the failure of this run.
+fn without_holds(
+    trials: &Trials<'_>,
+    test: &PreparedTest,
+    (_, outcome): (&FinishedRun, &Outcome),
+) -> Option<(PreparedTest, &'static str)> {
+    let (probed, plain) = (as_try(with_probes_only(test)), with_holds(test, Vec::new()));
+    let first = trials.run(&probed).filter(|it| outcome.is_repeated_by(it))?;
+    let is_cause = trials.is_due_to_probes(&first, &probed, &as_try(plain.clone()))?;
+    is_cause.then_some((plain, WITHOUT_HOLDS))
 }
 
 /// As [`unless_probes_disturb`], for the probes that show which functions a run reaches.
@@ -65,9 +93,11 @@ fn unless_view_disturbs(test: PreparedTest, perform: Perform<'_>) -> Result<Fini
     // The hunt learns only from the first run.
     let other_view = Arc::new(CodeView::new(view.probes.clone(), view.is_trusted));
     let probed = PreparedTest { code_view: Some(other_view), ..test.clone() };
+    // Probes could also hide a failure, so a hunt always compares its first run.
+    let is_first = test.purpose.position().is_some_and(|it| it.number == 1);
     let plain = PreparedTest { code_view: None, ..test };
-    if !may_explain(&view, &run)
-        || trials.is_due_to_probes(Outcome::of(&run), &probed, &plain) != Some(true)
+    if !may_explain(&view, &run, is_first)
+        || trials.is_due_to_probes(&Outcome::of(&run), &probed, &plain) != Some(true)
     {
         return Ok(run);
     }
@@ -82,9 +112,9 @@ struct Trials<'a> {
     interrupts: InterruptCounter,
 }
 
-#[derive(Clone, Copy)]
 struct Outcome {
     status: Status,
+    violations: Vec<Violation>,
     /// `None` if the run's world did not reach its end.
     calls: Option<(u64, Digest)>,
 }
@@ -92,7 +122,17 @@ struct Outcome {
 impl Outcome {
     fn of(run: &FinishedRun) -> Outcome {
         let calls = WorldFile::in_folder(&run.folder).map(|it| it.calls_and_trace());
-        Outcome { status: run.result().status(View::APART_IN_BATCH), calls }
+        let status = run.result().status(View::APART_IN_BATCH);
+        Outcome { status, violations: run.judged().forbidden(), calls }
+    }
+
+    /// Whether another run has this status, and all of these failures.
+    fn is_repeated_by(&self, other: &Outcome) -> bool {
+        let is_repeated = |own: &Violation| {
+            let mut all = other.violations.iter();
+            all.any(|it| own.identity().is_repeated_by(&it.signature, Conditions::default()))
+        };
+        self.status == other.status && self.violations.iter().all(is_repeated)
     }
 }
 
@@ -109,7 +149,7 @@ impl Trials<'_> {
     /// Whether its probes have given a run of the test `probed` this outcome.
     fn is_due_to_probes(
         &self,
-        outcome: Outcome,
+        outcome: &Outcome,
         probed: &PreparedTest,
         plain: &PreparedTest,
     ) -> Option<bool> {
@@ -120,7 +160,7 @@ impl Trials<'_> {
             return Some(self.run(probed)?.calls != first.calls);
         }
         // All runs of this system differ, so only their results can tell.
-        let is_alike = |it: Outcome| it.status == outcome.status;
+        let is_alike = |it: Outcome| outcome.is_repeated_by(&it);
         let mut is_cause = !is_alike(first) && !is_alike(second);
         for _ in 0..PAIRS {
             is_cause = is_cause && is_alike(self.run(probed)?) && !is_alike(self.run(plain)?);
@@ -131,6 +171,15 @@ impl Trials<'_> {
 
 fn as_try(test: PreparedTest) -> PreparedTest {
     PreparedTest { purpose: Purpose::Try(BatchPosition { number: 1, of: 1, failed: 0 }), ..test }
+}
+
+/// The test with these holds in the place of its holds at functions.
+fn with_holds(test: &PreparedTest, at_functions: Vec<Hold>) -> PreparedTest {
+    let mut test = PreparedTest { code_view: None, ..test.clone() };
+    let holds = &mut test.fitting.test.timing.holds;
+    holds.retain(|it| it.function().is_none());
+    holds.extend(at_functions);
+    test
 }
 
 /// The test with holds at functions that keep no thread. Its run is that without them, unless a
@@ -156,13 +205,13 @@ const fn has_failed(status: Status, purpose: Purpose) -> bool {
 }
 
 /// Whether the probes of the view could be the reason for the result of this run.
-fn may_explain(view: &CodeView, run: &FinishedRun) -> bool {
+fn may_explain(view: &CodeView, run: &FinishedRun, doubts_a_pass: bool) -> bool {
     let repetition = run.trial.health_row(GateKind::RepeatsExactly);
     let has_failed = match run.result().status(View::APART_IN_BATCH) {
         Status::Interrupted => false,
         // A second run has no probes.
         _ if repetition.is_some_and(|it| it.passed == Some(true)) => false,
-        Status::Valid => repetition.is_some(),
+        Status::Valid => repetition.is_some() || doubts_a_pass,
         Status::Unknown => repetition.is_some() || !view.is_trusted,
         _ => true,
     };

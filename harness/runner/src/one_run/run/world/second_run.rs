@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{RunFolder, RunOutput};
-use tribunal_history::{Branch, Digest, Exchanges, Record, Status, Trial, with_thousands};
+use tribunal_history::{Branch, Digest, Exchanges, Hold, Record, Status, Trial, with_thousands};
 use tribunal_systems::Foreign;
 use tribunal_world::{Looking, Sights};
 
@@ -107,7 +107,8 @@ impl WorldFile {
 
     /// Functions at which the run in this folder has held a thread.
     pub(crate) fn held_functions(folder: &RunFolder) -> BTreeSet<String> {
-        WorldFile::in_folder(folder).map(|it| it.fingerprint.held_functions).unwrap_or_default()
+        let holds = WorldFile::in_folder(folder).map(|it| it.fingerprint.met_holds);
+        holds.iter().flatten().filter_map(Hold::function).map(str::to_owned).collect()
     }
 
     /// # Errors
