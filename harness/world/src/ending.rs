@@ -89,10 +89,11 @@ pub struct ProcessorUse {
     pub busiest: Option<(Nanos, i32, String)>,
 }
 
-/// What became of the functions that the holds of a run name.
+/// Outcome of the holds at functions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamedFunctions {
-    /// Holds that have met a thread, each as one that waits only in that moment. They give the same run.
+    /// Holds that have met a thread, each as one that waits only in that moment. They give the
+    /// same run.
     pub met: Vec<Hold>,
     /// No program of the load has these among its own.
     pub missing: BTreeSet<String>,

@@ -16,8 +16,8 @@ const STANDARD_SYMBOLS: [&str; 7] =
     ["_ZSt", "_ZNSt", "_ZNKSt", "_ZN4core", "_ZN3std", "_ZN5alloc", "_ZN9__gnu_cxx"];
 const STANDARD_PACKAGES: [&str; 6] = ["std", "core", "alloc", "boost", "__gnu_cxx", "__cxxabiv1"];
 /// Crates that Rust's standard library brings with it.
-const STANDARD_CRATES: &str = "__rustc addr2line adler adler2 compiler_builtins gimli hashbrown memchr \
-    miniz_oxide object panic_abort panic_unwind rustc_demangle std_detect unwind";
+const STANDARD_CRATES: &str = "__rustc addr2line adler adler2 compiler_builtins gimli \
+    hashbrown memchr miniz_oxide object panic_abort panic_unwind rustc_demangle std_detect unwind";
 /// Beginning of the symbols of the thunks and wrappers that a compiler of C++ adds.
 const THUNK: &str = "_ZT";
 /// Number of levels of modules that make a package.

@@ -32,8 +32,8 @@ const SYNCHRONOUS: u64 = bit(libc::SIGTRAP)
     | bit(libc::SIGILL)
     | bit(libc::SIGFPE);
 pub(super) const ARITHMETIC_FLAGS: u64 = 0x8d5;
-/// First bytes of instructions that must not be stepped. `pushf` would show the flag of single steps
-/// to the program, and the signal of `int3`, `int` or `int1` would be taken for the end of the step.
+/// First bytes of instructions that must not be stepped. `pushf` would show the flag of single
+/// steps to the program, and the signal of `int3`, `int` or `int1` would seem to end the step.
 const UNSTEPPED: [u8; 4] = [0x9c, 0xcc, 0xcd, 0xf1];
 /// Time from another thread's turn to the next lap, and further time for each of its instructions.
 /// They bound the real time of the steps.

@@ -57,7 +57,7 @@ impl World {
         let place = |it: &u64| Some((process.code.place(&self.code.files.0[program], *it)?, *it));
         let places: Vec<_> = addresses.iter().filter_map(place).collect();
         let memory = File::options().write(true).open(format!("/proc/{thread}/mem")).ok()?;
-        // The process gets a copy of each page that is written, so pages without a probe are left out.
+        // The process gets a copy of each page that is written, so the others are left out.
         for near in places.chunk_by(|one, next| (next.0 / PAGE).wrapping_sub(one.0 / PAGE) <= 1) {
             let first = near.iter().map(|it| it.0).min()?;
             let length = (near.iter().map(|it| it.0).max()? - first + 1) as usize;
@@ -95,7 +95,7 @@ impl World {
         Some(Entered { node, program, address, at })
     }
 
-    /// Handles a SIGSEGV of a running thread. `None` unless a probe has caused it, which is then gone.
+    /// Handles a SIGSEGV of a running thread. Removes the probe that has caused it, if any.
     pub(in crate::supervisor) fn take_probe(&mut self, id: Pid) -> Option<Entered> {
         let entered = self.entered(id)?;
         self.remove_probe(id, &entered)?;

@@ -14,7 +14,7 @@ use crate::released::schedule_file::WrittenSchedule;
 pub(super) const LOAD: &str = "load";
 /// Its value for a storm in unmodified programs.
 pub(super) const STORM_LOAD: &str = "storm";
-/// Its values for the bursts of requests without faults: with few holds, and with many at functions.
+/// Its values for the bursts of requests: with few holds, and with many at functions.
 pub(super) const RACES_LOAD: &str = "races";
 pub(super) const THREADS_LOAD: &str = "threads";
 /// Its value for a run that repeats another up to a site.

@@ -8,7 +8,7 @@ use tribunal_history::{Hold, Random};
 /// Largest number of functions.
 const FUNCTIONS_MAX: usize = 20_000;
 
-/// How often loads enter a function.
+/// Frequency with which loads enter a function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Frequency {
@@ -73,8 +73,8 @@ impl HeldFunctions {
         known.max_by_key(|it| (*it == wanted, *it)).unwrap_or(wanted)
     }
 
-    /// Up to `count` functions of this frequency, in a drawn order. Those with the fewest holds come
-    /// first, and so those that were just reached.
+    /// Up to `count` functions of this frequency, in a drawn order. Those with the fewest holds
+    /// come first, and so those that were just reached.
     pub(super) fn draw(&self, wanted: Frequency, count: usize, random: &mut Random) -> Vec<&str> {
         let alike = self.all.iter().filter(|(_, (frequency, _))| *frequency == wanted);
         // Runs that are planned side by side see the same counts, and must still differ.
