@@ -29,6 +29,8 @@ pub(super) struct Process {
     pub(super) random: Random,
     /// Whether a fault pauses the process.
     pub(super) is_paused: bool,
+    /// Beginning of its latest pause, and the length of all that have ended.
+    pub(super) pauses: (Time, Time),
     /// Whether a signal has stopped it.
     pub(super) is_stopped: bool,
     /// Virtual time that its ended threads have used.
@@ -91,6 +93,7 @@ impl World {
             descriptors: BTreeMap::new(),
             random: host.child_at("process", self.census(member.host).started).random(),
             is_paused: false,
+            pauses: (0, 0),
             is_stopped: false,
             busy: 0,
             calls: 0,
@@ -181,7 +184,11 @@ impl World {
 
     pub(super) fn set_paused(&mut self, id: Pid, is_paused: bool) {
         if let Some(process) = self.processes.get_mut(&id) {
-            process.is_paused = is_paused;
+            match (std::mem::replace(&mut process.is_paused, is_paused), is_paused) {
+                (false, true) => process.pauses.0 = self.now,
+                (true, false) => process.pauses.1 += self.now - process.pauses.0,
+                _ => {}
+            }
             if is_paused {
                 self.leave_shared_futexes(id);
             }

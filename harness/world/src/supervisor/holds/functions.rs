@@ -27,6 +27,8 @@ pub(super) struct FunctionHolds {
     names: BTreeMap<usize, BTreeMap<u64, String>>,
     /// Functions whose first instructions allow no probe, or none that stays.
     unfit: BTreeSet<String>,
+    /// Holds that have begun: the process, the time without its pauses, and the duration.
+    begun: Vec<(Pid, Nanos, Nanos)>,
     /// Time of the latest counted entry, and the entries at that time by node and function.
     latest: (Nanos, BTreeMap<(NodeId, String), u32>),
 }
@@ -65,6 +67,12 @@ impl FunctionHolds {
         Some(*count)
     }
 
+    /// Sum of the holds that began in a process within the last second in which it could run.
+    fn recent_sum(&self, process: Pid, now: Nanos) -> Nanos {
+        let recent = self.begun.iter().filter(|it| it.0 == process && now < it.1 + WINDOW);
+        Nanos(recent.map(|it| it.2.0).sum())
+    }
+
     /// Positions of the holds that wait for this entry.
     fn waiting_for(&self, entered: &Entered) -> Vec<usize> {
         let Some(name) = self.name(entered.program, entered.address) else { return Vec::new() };
@@ -86,7 +94,12 @@ fn adds_up(earlier: &[HeldThread], (node, now): (NodeId, Nanos), duration: Nanos
     };
     let (brief, own) = (sum(&|it| it.lasted <= Hold::BRIEF_MAX), sum(&|it| it.node == node));
     duration <= Hold::BRIEF_MAX && brief + duration > Hold::BRIEF_SUM_MAX
-        || own > Nanos::ZERO && own < WINDOW && own + duration >= WINDOW
+        || fills_window(own, duration)
+}
+
+/// A single hold may be as long as its plan says.
+fn fills_window(earlier: Nanos, duration: Nanos) -> bool {
+    earlier > Nanos::ZERO && earlier < WINDOW && earlier + duration >= WINDOW
 }
 
 impl World {
@@ -146,6 +159,8 @@ impl World {
         entered: &Entered,
     ) -> Option<usize> {
         self.holds.are_on.then_some(())?;
+        let process = self.thread(id).process;
+        let unpaused = Nanos((self.now - self.processes[&process].pauses.1) as u64);
         let (holds, at) = (&mut self.holds.functions, self.origin.history_time(self.now));
         let nth = holds.number_of(entered, at)?;
         let mut met = holds.waiting_for(entered);
@@ -156,7 +171,12 @@ impl World {
         // A hold without a duration only tries whether the program notices its probe.
         met.retain(|it| holds.all[*it].duration > Nanos::ZERO);
         met.retain(|it| !adds_up(&self.ending.holds, (entered.node, at), holds.all[*it].duration));
+        // To the program, the holds before and after a pause are one wait.
+        met.retain(|it| {
+            !fills_window(holds.recent_sum(process, unpaused), holds.all[*it].duration)
+        });
         let longest = met.into_iter().max_by_key(|at| holds.all[*at].duration);
+        holds.begun.extend(longest.map(|it| (process, unpaused, holds.all[it].duration)));
         let node = Some(entered.node);
         self.ending.functions.met.extend(longest.map(|it| Hold {
             at,

@@ -87,6 +87,17 @@ fn slow_test_holds_at_functions_do_not_add_up() {
     // The result names six holds.
     node.run("plain", &holds(15, 10)).prints("; and 4 more.");
     assert_eq!(node.run("plain", &holds(3, 450)).stdout.matches("for 450 ms").count(), 2);
+    let mut plan: Value = serde_json::from_str(&stored(&node.0, "plan.json")).unwrap();
+    let pause = json!({
+        "id": 1, "family": "pause", "kind": "pause", "targets": "all",
+        "at": { "time": 500 * MS }, "lasts": 2_000 * MS,
+    });
+    (plan["nemesis"], plan["time_limit"]) = (json!("schedule"), json!(4_000 * MS));
+    plan["schedule"]["faults"] = json!([pause]);
+    plan["test"]["timing"]["holds"] = json!(holds(2, 900));
+    let file = node.0.file("paused.json", &plan.to_string());
+    let ended = node.call("plain", &format!("run --plan {}", file.display()));
+    assert_eq!(ended.stdout.matches("for 900 ms").count(), 1, "{}", ended.stdout);
 }
 
 #[test]
