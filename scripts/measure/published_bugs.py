@@ -96,6 +96,7 @@ def folder_of(package: str) -> Path:
 
 def install(version: Version) -> None:
     for package in version.packages:
+        command: list[str | Path]
         if package.startswith("scripts/"):
             command = [ROOT / package, folder_of(package)]
         elif "=" in package:
