@@ -2,12 +2,13 @@
 """Hunts in versions with published bugs, and prints the processor time until each bug is found.
 
 A find counts only if its shrunk plan has the faults of the report, and passes with the fixed
-version. Each fixed version also gets a hunt of its own, as a control. Rows with the same version
-share their hunt.
+version, or if its counterexample has the error by which the row knows its bug. Each fixed version
+also gets a hunt of its own, as a control. Rows with the same version share their hunt.
 
-Fails if a bug is missed, or a control has a violation. Needs micromamba or conda, user
-namespaces, and root or sudo for Debian's packages. Live hunts are charged with the processor time
-of the whole machine, because it must include killed servers; run nothing beside them.
+Fails if a bug is missed, or a control has a violation or no run that passed. Needs micromamba or
+conda, user namespaces, and root or sudo for Debian's packages. Live hunts are charged with the
+processor time of the whole machine, because it must include killed servers; run nothing beside
+them.
 """
 
 import argparse
@@ -61,9 +62,17 @@ class Row:
     name: str
     anomaly: str
     faults: str
+    error: str | None
     buggy: Version
     fixed: Version | None
     is_fix: bool
+
+    @staticmethod
+    def of(name: str, row: dict[str, Any]) -> "Row":
+        buggy = Version.of(row, "buggy")
+        fixed = Version.of(row, "fixed") if "fixed" in row else None
+        faults, is_fix = row.get("faults", ""), row.get("is_fix", True)
+        return Row(name, row["anomaly"], faults, row.get("error"), buggy, fixed, is_fix)
 
 
 @dataclass
@@ -122,11 +131,27 @@ def violations_of(result: Path) -> list[dict[str, Any]]:
     return [it for it in json.loads(result.read_text())["findings"] if it["verdict"] == "invalid"]
 
 
+def counterexample_errors(run: Path) -> Iterator[str]:
+    """The errors with which the operations of a run's counterexamples ended."""
+    witnesses = [it.get("witness") or {} for it in violations_of(run / "run.json")]
+    operations = [it for witness in witnesses for it in witness.get("operations", [])]
+    ends = {(it["process"], it.get("completed")) for it in operations}
+    with (run / "history.jsonl").open() as history:
+        for event in map(json.loads, history):
+            if "error_text" in event and (event["process"], event["time"]) in ends:
+                yield event["error_text"]
+
+
+def log_of(store: Path) -> list[dict[str, Any]]:
+    """The store's log of runs, without a last line that is not whole yet."""
+    log = store / "runs.jsonl"
+    return list(map(json.loads, log.read_text().split("\n")[:-1] if log.exists() else []))
+
+
 def failed_runs(store: Path) -> dict[Path, list[str]]:
     """Anomalies of the runs that a store has kept, each with its description."""
-    log, runs = store / "runs.jsonl", {}
-    # The last line may not be whole yet.
-    for line in map(json.loads, log.read_text().split("\n")[:-1] if log.exists() else []):
+    runs = {}
+    for line in log_of(store):
         file = store / "runs" / line.get("run_id", "") / "run.json"
         if line.get("exit") == 1 and file.exists():
             invalid = violations_of(file)
@@ -165,6 +190,9 @@ class Benchmark:
 
     def confirm(self, row: Row, violation: Violation, hunted: Path) -> str | None:
         """The faults that remain after shrinking, if the violation is the bug of this row."""
+        if row.error:
+            has_error = any(re.search(row.error, it) for it in counterexample_errors(violation.run))
+            return "not shrunk; it has the error of the report" if has_error else None
         fixed = row.fixed if row.is_fix else None
         if fixed is None and not row.faults:
             return "not shrunk"
@@ -275,15 +303,17 @@ def hunt_bugs(benchmark: Benchmark, rows: list[Row]) -> bool:
 
 
 def hunt_controls(benchmark: Benchmark, rows: list[Row]) -> bool:
-    """Prints the violations of the fixed versions, and returns whether there are none."""
+    """Prints the violations of the fixed versions, and returns whether all are clean."""
     are_clean = True
     for version in dict.fromkeys(row.fixed for row in rows if row.fixed):
         for seed in benchmark.given.seeds:
             outcome = benchmark.hunt(version, seed, [])
             others = "; ".join(it.words[0].partition(":")[0] for it in outcome.violations)
             is_whole = outcome.seconds >= benchmark.given.seconds
-            result = (others or "clean") if is_whole else f"exit code {outcome.code}"
-            are_clean &= result == "clean"
+            passed = sum(it["runs"] for it in log_of(outcome.store) if "tribunal_passed" in it)
+            counted = others or f"{passed} runs passed"
+            result = counted if is_whole else f"exit code {outcome.code}"
+            are_clean &= is_whole and not others and passed > 0
             cells("control", version, seed, duration(outcome.seconds), result, outcome.store)
     return are_clean
 
@@ -311,14 +341,8 @@ def main() -> None:
         subprocess.run(["cargo", "build", "--release", "--locked"], cwd=ROOT, check=True)
         given.program = ROOT / os.environ.get("CARGO_TARGET_DIR", "target") / "release/tribunal"
     given.program, given.checkout = os.path.abspath(given.program), given.checkout.resolve()
-    rows = []
-    for name in given.rows or [name for name, row in table.items() if "is_planted" not in row]:
-        row = table[name]
-        fixed = Version.of(row, "fixed") if "fixed" in row else None
-        buggy = Version.of(row, "buggy")
-        rows.append(
-            Row(name, row["anomaly"], row.get("faults", ""), buggy, fixed, row.get("is_fix", True))
-        )
+    names = given.rows or [name for name, row in table.items() if "is_planted" not in row]
+    rows = [Row.of(name, table[name]) for name in names]
     given.store.mkdir(parents=True, exist_ok=True)
     # So that the hunt is ended too.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
