@@ -1,14 +1,15 @@
 //! Things that happened to the nodes although no fault asked for them.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::{Check, FaultFamily, FaultId, FaultRecord, Nanos, NodeId};
+use tribunal_history::{Check, FaultFamily, FaultId, FaultRecord, Hold, Nanos, NodeId};
 
 use super::excuse::{Excuse, ExcuseCause, ViolationClass};
 use super::stall::Stall;
 
-/// Largest number of stalls that a run records. Later ones can explain nothing more than these.
+/// Largest number of stalls of the driver, and of delays in a virtual world, that a run records.
 const STALLS_MAX: usize = 1_000;
 /// Largest number of stalls that a report names.
 const SHOWN_MAX: usize = 5;
@@ -124,18 +125,31 @@ impl Disturbances {
         all
     }
 
-    /// Nodes that may have taken a held thread for stuck, each with the first such hold. A watchdog
-    /// sees only the threads of its own node. `None` stands for an unknown node.
+    /// Node and beginning of each hold after which a program may take its thread for stuck, in
+    /// order of time. A watchdog sees only its own node. `None` stands for an unknown node.
+    fn long_holds(&self) -> impl Iterator<Item = (Option<NodeId>, Nanos)> {
+        self.stalls.iter().filter(|hold| hold.longest >= STUCK_MIN).flat_map(|stuck| {
+            let own = self.holds.iter().filter(|it| it.1 == *stuck).map(|it| it.0);
+            let nodes = Some(Vec::from_iter(own)).filter(|it| !it.is_empty()).unwrap_or(vec![None]);
+            nodes.into_iter().map(|node| (node, stuck.began))
+        })
+    }
+
+    /// Nodes with a long hold, each with the beginning of the first.
     pub(super) fn stuck_nodes(&self) -> BTreeMap<Option<NodeId>, Nanos> {
         let mut nodes = BTreeMap::new();
-        for stuck in self.stalls.iter().filter(|hold| hold.longest >= STUCK_MIN) {
-            let own = self.holds.iter().filter(|it| it.1 == *stuck).map(|it| it.0);
-            for node in Some(Vec::from_iter(own)).filter(|it| !it.is_empty()).unwrap_or(vec![None])
-            {
-                nodes.entry(node).or_insert(stuck.began);
-            }
+        for (node, began) in self.long_holds() {
+            nodes.entry(node).or_insert(began);
         }
         nodes
+    }
+
+    /// Whether a long hold of this node may have begun within this time.
+    pub(super) fn may_be_stuck(&self, node: NodeId, during: RangeInclusive<Nanos>) -> bool {
+        // One entry stands for all holds of its window.
+        let is_within = |began| *during.start() < began + Hold::WINDOW && began <= *during.end();
+        self.stalls.len() >= STALLS_MAX
+            || self.long_holds().any(|it| it.0.is_none_or(|held| held == node) && is_within(it.1))
     }
 
     /// Time of the first disturbance of each kind.

@@ -126,7 +126,11 @@ impl Excuses<'_> {
         }
         // A change stays on its way only if a held node hangs or gives up, and that would show.
         let is_loss = promise == Some(Promise::NothingLost);
-        if follows(ExcuseCause::Hold) && !(is_loss && self.held_nodes_serve()) {
+        let is_exit = violation.anomaly == UNASKED_EXIT;
+        if follows(ExcuseCause::Hold)
+            && !(is_loss && self.held_nodes_serve())
+            && !(is_exit && incidents.iter().all(|exit| self.was_killed_after_holds(exit)))
+        {
             return Standing::Doubted(Doubt::Stall);
         }
         if follows(ExcuseCause::HungClient) {
@@ -162,6 +166,20 @@ impl Excuses<'_> {
         let has_crash = node_events.iter().any(|it| unasked_exit(it).is_some());
         let stuck = self.circumstances.disturbances.stuck_nodes();
         !has_crash && log_matches.is_empty() && stuck.keys().all(|node| node.is_some_and(serves))
+    }
+
+    /// Whether a kill lies between this exit and each long hold of its node. The process that
+    /// exited then never saw a stuck thread.
+    fn was_killed_after_holds(&self, exit: &Incident) -> bool {
+        let (Some(node), exited) = (exit.node, *exit.during.start()) else { return false };
+        let kills = self.record.node_events.iter().filter_map(|event| match event {
+            NodeEvent::State {
+                time, node: killed, state: NodeState::Down, asked: true, ..
+            } => (*killed == node && *time < exited).then_some(*time),
+            _ => None,
+        });
+        let disturbances = &self.circumstances.disturbances;
+        kills.max().is_some_and(|killed| !disturbances.may_be_stuck(node, killed..=exited))
     }
 
     /// Incidents that a violation may stand for. Only crashes have a node, and only they and

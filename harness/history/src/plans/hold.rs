@@ -115,6 +115,8 @@ impl Hold {
     pub const DURATION_MAX: Nanos = Nanos::from_secs(60);
     /// Longest time that a busy machine may take from a thread. More than that is a pause.
     pub const BRIEF_MAX: Nanos = Nanos::from_millis(10);
+    /// Time over which holds are added up.
+    pub const WINDOW: Nanos = Nanos::from_secs(1);
     /// Largest sum of the brief holds of one second that is no pause.
     pub const BRIEF_SUM_MAX: Nanos = Nanos::from_millis(100);
     /// Largest `nth` at a function. Each counted entry costs real time, but no virtual time.

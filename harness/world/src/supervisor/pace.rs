@@ -29,7 +29,7 @@ const TURN_MAX: u32 = 1_000;
 const STALLS_MAX: Time = 50 * MILLISECOND;
 /// Sum of rests from which they are a [`Delay`].
 const DELAY_MIN: Time = 100 * MILLISECOND;
-/// Number of delays that are recorded. Later ones can explain no more than these.
+/// Number of delays that are recorded. The judge takes a list of this length for incomplete.
 const DELAYS_MAX: usize = 1_000;
 /// Number of paths by which a thread's questions about files are recognised as repeated.
 const RECENT_PATHS: usize = 8;

@@ -231,6 +231,34 @@ fn a_long_hold_excuses_no_loss_if_its_node_serves_in_the_end() {
 }
 
 #[test]
+fn a_long_hold_excuses_no_exit_of_a_later_process() {
+    let is_proven = |holds: &[u64], killed: u16| {
+        let mut record = record("add 0 1 | read 0 [1]");
+        let final_reads = record.faults.remove(0).begun;
+        let down = |second, node, asked| NodeEvent::State {
+            time: Nanos::from_secs(second),
+            node: NodeId(node),
+            state: NodeState::Down,
+            asked,
+            detail: String::new(),
+        };
+        record.node_events.extend([down(5, killed, true), down(9, 2, false)]);
+        let mut circumstances = Circumstances { final_reads, ..Circumstances::default() };
+        let hold = |second: &u64| (Some(NodeId(2)), Nanos::from_secs(*second), Nanos::from_secs(2));
+        circumstances.disturbances.note_holds(&Vec::from_iter(holds.iter().map(hold)));
+        let claim = Claim { rungs: vec![level("nothing-lost", &[FaultFamily::Pause], &[])] };
+        let obligations = obligations("set", &claim, &record);
+        let sorted = obligations.check_run(&record, &circumstances, &Budget::DEFAULT);
+        assert_ne!(sorted.has_proof, sorted.has_doubt(Doubt::Stall), "{sorted:?}");
+        sorted.has_proof
+    };
+    assert!(is_proven(&[1], 2));
+    assert!(!is_proven(&[1], 1), "the held process of n2 was never killed");
+    assert!(!is_proven(&[1, 6], 2), "the new process was held too");
+    assert!(!is_proven(&[1; 1_000], 2), "a full list may lack a later hold");
+}
+
+#[test]
 fn a_broker_that_invents_nothing_may_lose_and_repeat_messages() {
     for (messages, anomalies) in
         [("[0,0],[2,0]", &[][..]), ("[0,0],[2,7]", &["value from nowhere"])]

@@ -14,9 +14,6 @@ use crate::supervisor::World;
 use crate::supervisor::code::Entered;
 use crate::{HeldThread, HostId};
 
-/// Time over which holds are added up.
-const WINDOW: Nanos = Nanos::from_secs(1);
-
 #[derive(Default)]
 pub(super) struct FunctionHolds {
     /// In order of time. Their `nth` counts down, and is 0 once they are met.
@@ -69,7 +66,7 @@ impl FunctionHolds {
 
     /// Sum of the holds that began in a process within the last second in which it could run.
     fn recent_sum(&self, process: Pid, now: Nanos) -> Nanos {
-        let recent = self.begun.iter().filter(|it| it.0 == process && now < it.1 + WINDOW);
+        let recent = self.begun.iter().filter(|it| it.0 == process && now < it.1 + Hold::WINDOW);
         Nanos(recent.map(|it| it.2.0).sum())
     }
 
@@ -88,7 +85,7 @@ fn is_open(hold: &Hold, node: NodeId) -> bool {
 /// Whether a further hold would make the recent ones a pause, or a wait that a watchdog may notice.
 /// Nobody can plan when holds meet their functions, and one request may pass all of them.
 fn adds_up(earlier: &[HeldThread], (node, now): (NodeId, Nanos), duration: Nanos) -> bool {
-    let recent = earlier.iter().rev().take_while(|it| now < it.began + WINDOW);
+    let recent = earlier.iter().rev().take_while(|it| now < it.began + Hold::WINDOW);
     let sum = |is_counted: &dyn Fn(&HeldThread) -> bool| {
         Nanos(recent.clone().filter(|it| is_counted(it)).map(|it| it.lasted.0).sum())
     };
@@ -99,7 +96,7 @@ fn adds_up(earlier: &[HeldThread], (node, now): (NodeId, Nanos), duration: Nanos
 
 /// A single hold may be as long as its plan says.
 fn fills_window(earlier: Nanos, duration: Nanos) -> bool {
-    earlier > Nanos::ZERO && earlier < WINDOW && earlier + duration >= WINDOW
+    earlier > Nanos::ZERO && earlier < Hold::WINDOW && earlier + duration >= Hold::WINDOW
 }
 
 impl World {

@@ -8,8 +8,6 @@ use crate::one_run::plan::{PreparedTest, Purpose};
 
 /// Largest number of branches, and of holds, that the report names.
 const NAMED_MAX: usize = 6;
-/// Time over which brief holds are added up.
-const WINDOW: Nanos = Nanos::from_secs(1);
 
 pub(super) fn note(
     test: &PreparedTest,
@@ -86,7 +84,7 @@ fn listed(texts: impl ExactSizeIterator<Item = String>) -> String {
 /// in order of time.
 fn pauses(held: &[HeldThread]) -> Vec<(Option<NodeId>, Nanos, Nanos)> {
     let pause = |(position, first): (usize, &HeldThread)| {
-        let near = held[position..].iter().take_while(|it| it.began < first.began + WINDOW);
+        let near = held[position..].iter().take_while(|it| it.began < first.began + Hold::WINDOW);
         let sum = Nanos(near.clone().map(|it| it.lasted.0).sum());
         let own = Nanos(near.filter(|it| it.node == first.node).map(|it| it.lasted.0).sum());
         let is_pause = first.lasted > Hold::BRIEF_MAX || sum > Hold::BRIEF_SUM_MAX;
