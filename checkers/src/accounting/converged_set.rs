@@ -1,5 +1,6 @@
 //! The checker `converged-set`: in the end, every node shows every acknowledged element.
 
+use tribunal_history::anomalies::COPIES_DIFFER_IN_THE_END;
 use tribunal_history::properties::CONVERGED_SET;
 use tribunal_history::{Finding, Record};
 
@@ -7,7 +8,7 @@ use super::final_reads::{Ending, FinalReads};
 use super::key_calls::KeyCalls;
 use super::key_result::KeyResult;
 use super::key_totals::{Account, Failed, check_from};
-use super::set::{ANOMALIES, FAILED_ADDS, judge_reads, reads};
+use super::set::{ANOMALIES, FAILED_ADDS, PartlyMissing, judge_reads, reads};
 use super::unknown_reason::UnknownReason;
 use crate::start::Start;
 use crate::{Budget, Checker};
@@ -16,8 +17,9 @@ use crate::{Budget, Checker};
 /// element, and only elements that were added.
 ///
 /// Operations: `add` of an element, `read` of the list of all. [`super::PnCounter`] defines final
-/// reads; other reads are not checked. [`super::Set`] defines lost and unexpected elements. The
-/// verdict is unknown without a final read, or if only reads are wrong that may not be final.
+/// reads; other reads are not checked. [`super::Set`] defines lost and unexpected elements, but
+/// one that some final read shows is not lost: the copies differ. The verdict is unknown without a
+/// final read, or if only reads are wrong that may not be final.
 ///
 /// O(final reads · operations + elements in final reads); memory proportional to operations.
 #[derive(Clone, Copy, Debug, Default)]
@@ -40,7 +42,7 @@ impl Checker for ConvergedSet {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        ANOMALIES.to_vec()
+        [&ANOMALIES[..], &[COPIES_DIFFER_IN_THE_END]].concat()
     }
 }
 
@@ -57,7 +59,7 @@ impl Checker for ConvergedSetWith {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        ANOMALIES.to_vec()
+        [&ANOMALIES[..], &[COPIES_DIFFER_IN_THE_END]].concat()
     }
 }
 
@@ -80,7 +82,9 @@ impl Account for Ended<'_> {
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
         // Fails if a call is not an operation on a set.
         reads(key_calls)?;
-        let judge = |finals: &[usize]| judge_reads(key_calls, finals, "a final read");
+        let judge = |finals: &[usize]| {
+            judge_reads(key_calls, finals, "a final read", PartlyMissing::CopiesDiffer)
+        };
         self.0.judge(key_calls, &judge, "mark the final reads with :final? true")
     }
 }
@@ -132,10 +136,16 @@ mod tests {
     }
 
     #[test]
-    fn one_final_read_that_lacks_an_element_is_a_violation() {
-        let finding = judge(&[(1, Ok(5)), (2, Err(&[])), (1, Err(&[5]))]);
-        assert_eq!((finding.verdict, &*finding.anomaly), (Verdict::Invalid, "lost element"));
-        assert!(finding.summary.contains("a final read lacks 5"), "{}", finding.summary);
+    fn an_element_is_lost_only_if_every_final_read_lacks_it() {
+        let adds = [(1, Ok(5)), (1, Ok(6))];
+        for (other, anomaly, words) in [
+            (&[5, 6][..], "copies differ in the end", "has a copy that lacks 2 elements"),
+            (&[5], "lost element", "lost 1 element: a final read lacks 6"),
+        ] {
+            let finding = judge(&[&adds[..], &[(2, Err(&[][..])), (1, Err(other))]].concat());
+            assert_eq!((finding.verdict, &*finding.anomaly), (Verdict::Invalid, anomaly));
+            assert!(finding.summary.contains(words), "{}", finding.summary);
+        }
     }
 
     #[test]

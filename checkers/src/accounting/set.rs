@@ -1,6 +1,6 @@
 //! The checker `set`: the last read contains every acknowledged element.
 
-use tribunal_history::anomalies::{LOST_ELEMENT, UNEXPECTED_ELEMENT};
+use tribunal_history::anomalies::{COPIES_DIFFER_IN_THE_END, LOST_ELEMENT, UNEXPECTED_ELEMENT};
 use tribunal_history::properties::SET;
 use tribunal_history::{Call, Finding, Function, Record, Values, Verdict};
 
@@ -62,6 +62,15 @@ struct Element {
     read: bool,
     /// A read that shows the element, and the place in its list.
     sighting: (u32, u32),
+    /// Final read of another copy that shows the element, although the judged read lacks it.
+    elsewhere: u32,
+}
+
+/// Meaning of an acknowledged element that only some final reads lack.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum PartlyMissing {
+    Lost,
+    CopiesDiffer,
 }
 
 const UNSEEN: Element = Element {
@@ -71,6 +80,7 @@ const UNSEEN: Element = Element {
     is_late: false,
     read: false,
     sighting: (NONE, NONE),
+    elsewhere: NONE,
 };
 
 impl Checker for Set {
@@ -118,10 +128,10 @@ impl Account for LastRead<'_> {
         }
         let result = if let Some(marks) = &self.marks {
             reads.retain(|read| marks.admits(&key_calls.calls[*read]));
-            judge_reads(key_calls, &reads, "a final read")?
+            judge_reads(key_calls, &reads, "a final read", PartlyMissing::Lost)?
         } else {
             reads.drain(..count - 1);
-            judge_reads(key_calls, &reads, "the last read")?
+            judge_reads(key_calls, &reads, "the last read", PartlyMissing::Lost)?
         };
         Ok(result.without((count - reads.len()) as u64, "earlier read"))
     }
@@ -133,6 +143,7 @@ pub(super) fn judge_reads(
     key_calls: KeyCalls<'_>,
     reads: &[usize],
     which: &'static str,
+    partly_missing: PartlyMissing,
 ) -> Result<KeyResult, UnknownReason> {
     let mut worst: Option<KeyResult> = None;
     for read in reads {
@@ -142,6 +153,9 @@ pub(super) fn judge_reads(
         let mut table = ElementTable::new(key_calls, (*read, which))?;
         let sources = table.enter_read()?;
         table.find_late_elements()?;
+        if partly_missing == PartlyMissing::CopiesDiffer {
+            table.find_elsewhere(reads)?;
+        }
         let result = table.key_result();
         match result.verdict {
             Verdict::Invalid => return Ok(result),
@@ -274,6 +288,22 @@ impl<'a> ElementTable<'a> {
         Ok(())
     }
 
+    /// Looks for the missing elements in these other reads.
+    fn find_elsewhere(&mut self, reads: &[usize]) -> Result<(), UnknownReason> {
+        if !self.elements.iter().any(Element::is_lost) {
+            return Ok(());
+        }
+        for read in reads {
+            for id in self.key_calls.elements(&self.key_calls.calls[*read])? {
+                let element = self.index.find(*id).map(|number| &mut self.elements[number]);
+                if let Some(element) = element.filter(|element| element.is_lost()) {
+                    element.elsewhere = *read as u32;
+                }
+            }
+        }
+        Ok(())
+    }
+
     fn evidence(&self, sources: Vec<u32>) -> FinalContents {
         let sightings = self.added.iter().map(|number| self.elements[*number as usize].sighting);
         FinalContents { read: self.read, sources, sightings: sightings.collect() }
@@ -293,7 +323,8 @@ impl<'a> ElementTable<'a> {
         let unexpected = self.count(Element::is_unexpected);
         let recovered = self.count(Element::is_recovered);
         let unexamined = self.count(Element::is_unexamined);
-        let figures = vec![
+        let behind = self.count(Element::is_elsewhere);
+        let mut figures = vec![
             ("attempted", self.count(|element| element.attempt != NONE)),
             ("acknowledged", self.count(|element| element.acknowledged != NONE)),
             ("read", self.count(|element| element.read && element.attempt != NONE)),
@@ -303,11 +334,14 @@ impl<'a> ElementTable<'a> {
             ("read twice", self.repeated),
             ("acknowledged too late to be judged", unexamined),
         ];
+        figures.extend((behind > 0).then_some(("only in other copies", behind)));
         let first = |is: fn(&Element) -> bool| self.elements.iter().position(is);
         let result = if let Some(number) = first(Element::is_lost) {
             KeyResult::invalid(self.lost_violation(number, lost), figures)
         } else if let Some(number) = first(Element::is_unexpected) {
             KeyResult::invalid(self.unexpected_violation(number, unexpected), figures)
+        } else if let Some(number) = first(Element::is_elsewhere) {
+            KeyResult::invalid(self.difference_violation(number, behind), figures)
         } else if unexamined > 0 {
             let reason = format!(
                 "no read shows {}, acknowledged after {} began; end the history with a read",
@@ -320,6 +354,7 @@ impl<'a> ElementTable<'a> {
         };
         let lines = [
             listed("lost", self.names(Element::is_lost), lost),
+            listed("only in other copies", self.names(Element::is_elsewhere), behind),
             listed("unexpected", self.names(Element::is_unexpected), unexpected),
             listed("recovered", self.names(Element::is_recovered), recovered),
             listed("acknowledged too late", self.names(Element::is_unexamined), unexamined),
@@ -346,6 +381,30 @@ impl<'a> ElementTable<'a> {
                 "lost {}: {} lacks {element}, which was acknowledged before",
                 plural(count, "element"),
                 self.which
+            ),
+            at: self.key_calls.calls[self.read].completed_at,
+            witness: proof.witness(format!("it lacks {element}"), argument),
+        }
+    }
+
+    fn difference_violation(&self, number: usize, count: u64) -> KeyViolation {
+        let element = self.key_calls.show(self.index.id(number));
+        let Element { acknowledged, elsewhere, .. } = self.elements[number];
+        let others = [acknowledged as usize, elsewhere as usize];
+        let proof = Proof::new(self.key_calls, self.read, others).about(self.index.id(number));
+        let ([a, other], b) = (others.map(|it| proof.name(it)), proof.name(self.read));
+        let argument = vec![
+            format!("{a} had added {element} and was acknowledged before {b} began"),
+            format!("{other} is a final read, and shows {element}"),
+            format!("{b} is a final read too, and lacks {element}"),
+        ];
+        KeyViolation {
+            anomaly: COPIES_DIFFER_IN_THE_END,
+            subject: format!("element {element}"),
+            headline: format!(
+                "has a copy that lacks {}: only some final reads show {element}, which was \
+                 acknowledged before",
+                plural(count, "element")
             ),
             at: self.key_calls.calls[self.read].completed_at,
             witness: proof.witness(format!("it lacks {element}"), argument),
@@ -381,7 +440,11 @@ impl<'a> ElementTable<'a> {
 
 impl Element {
     const fn is_lost(&self) -> bool {
-        self.acknowledged != NONE && !self.read
+        self.acknowledged != NONE && !self.read && !self.is_elsewhere()
+    }
+
+    const fn is_elsewhere(&self) -> bool {
+        self.elsewhere != NONE
     }
 
     const fn is_unexpected(&self) -> bool {

@@ -72,6 +72,8 @@ pub(super) const LOG: &[Form] = &[
     form("txn", LOG_STEPS, LOG_STEPS),
     form("assign", List, Any),
     form("subscribe", Any, Any),
+    form("commit", Pairs, Any),
+    form("committed", List, Pairs),
     form("crash", Any, Any),
     form("debug-topic-partitions", Any, Any),
 ];

@@ -114,6 +114,13 @@ impl Begins for Convergence {
         let parts = full_trace.by_key();
         let mut outcomes: Vec<(&Trace<'_>, Outcome)> =
             parts.iter().map(|part| (part, outcome(part, &ending, last_heal, *self))).collect();
+        // A run reads from every node that serves. If that is one, there is nothing to compare.
+        let served = calls.iter().filter(|it| it.result().is_some());
+        let nodes = served.filter(|it| Some(it.invoked_at) >= last_heal).map(|it| it.node);
+        if self.rule == FinalReads::OfRun && nodes.collect::<BTreeSet<_>>().len() == 1 {
+            let alone = outcomes.iter_mut().filter(|it| it.1 == Outcome::Unobserved(1));
+            alone.for_each(|it| it.1 = Outcome::Agree(1));
+        }
         outcomes.sort_by_cached_key(|(_, outcome)| std::cmp::Reverse(outcome.verdict()));
         let mut finding = self.finding(&outcomes, &meter);
         if self.settle > Nanos::ZERO {
@@ -193,10 +200,12 @@ struct Writes<'a> {
     part: &'a Trace<'a>,
     acknowledged: Vec<usize>,
     pending: Vec<usize>,
+    /// Time that copies may take to receive a write.
+    settle: Nanos,
 }
 
 impl<'a> Writes<'a> {
-    fn of(part: &'a Trace<'a>) -> Writes<'a> {
+    fn of(part: &'a Trace<'a>, settle: Nanos) -> Writes<'a> {
         let (mut acknowledged, mut pending) = (Vec::new(), Vec::new());
         // A cas of unknown outcome wrote nothing unless its expected value can have existed.
         let mut waiting: BTreeMap<ValueId, Vec<usize>> = BTreeMap::new();
@@ -220,7 +229,7 @@ impl<'a> Writes<'a> {
             }
         }
         pending.sort_unstable();
-        Writes { part, acknowledged, pending }
+        Writes { part, acknowledged, pending, settle }
     }
 
     /// First of `reads` whose value none of `writes` began to write in time. Nil needs no write if
@@ -245,13 +254,16 @@ impl<'a> Writes<'a> {
         let last_begin = self.acknowledged.iter().map(|write| part.call(*write).invoked).max();
         let is_last = |write: &usize| Some(part.call(*write).completed) >= last_begin;
         let lasts: Vec<usize> = self.acknowledged.iter().copied().filter(is_last).collect();
-        if only != Some(Half::Agreement)
-            && let Some(lost) = self.unexplained(finals, &lasts, lasts.is_empty())
-        {
-            return Outcome::Lost(lost, lasts);
-        }
         let value = |read: &usize| part.accesses[*read].reads;
         let written = |write: &usize| part.accesses[*write].writes;
+        if let Some(old) = self.unexplained(finals, &lasts, lasts.is_empty()) {
+            let last_values: BTreeSet<_> = lasts.iter().map(written).collect();
+            match (finals.iter().find(|read| last_values.contains(&value(read))), only) {
+                (None, Some(Half::Agreement)) | (Some(_), Some(Half::LastWriter)) => {}
+                (None, _) => return Outcome::Lost(old, lasts),
+                (Some(current), _) => return Outcome::Differ(*current, old),
+            }
+        }
         let Some(first) = finals.first() else { return Outcome::Unobserved(0) };
         let other = finals.iter().find(|read| value(read) != value(first));
         let Some(other) = other.filter(|_| only != Some(Half::LastWriter)) else {
@@ -263,10 +275,56 @@ impl<'a> Writes<'a> {
         let seen: BTreeSet<Option<ValueId>> = finals.iter().map(value).collect();
         match self.pending.iter().find(|write| seen.contains(&written(write))) {
             Some(late) if seen.iter().filter(|it| !unsure.contains(it)).count() <= 1 => {
-                Outcome::Unsure(*late)
+                self.settled_difference(finals).unwrap_or(Outcome::Unsure(*late))
             }
             _ => Outcome::Differ(*first, *other),
         }
+    }
+
+    /// Two final reads that differ, although the writes of both values took effect before either
+    /// began. O(n log n).
+    fn settled_difference(&self, finals: &[usize]) -> Option<Outcome> {
+        let (part, open) = (self.part, self.open_until());
+        let mut reads = finals.to_vec();
+        reads.sort_by_key(|read| std::cmp::Reverse(part.call(*read).invoked));
+        let mut seen = BTreeSet::new();
+        reads.retain(|read| seen.insert(part.accesses[*read].reads));
+        // Of the reads so far, which began later, the one whose write took effect first.
+        let mut earliest: Option<(Option<(u32, Nanos)>, usize)> = None;
+        for read in reads {
+            let (until, call) = (open.get(&part.accesses[read].reads).copied(), part.call(read));
+            let is_over = |until: Option<(u32, Nanos)>| {
+                until.is_none_or(|(event, time)| event < call.invoked && time <= call.invoked_at)
+            };
+            match earliest {
+                Some((other_until, other)) if is_over(other_until) && is_over(until) => {
+                    return Some(Outcome::Differ(read, other));
+                }
+                Some((other_until, _)) if other_until <= until => {}
+                _ => earliest = Some((until, read)),
+            }
+        }
+        None
+    }
+
+    /// For each value of a write of unknown outcome, the event and the time until which it may
+    /// take effect. A read shows that it has, if nothing else gives that value.
+    fn open_until(&self) -> BTreeMap<Option<ValueId>, (u32, Nanos)> {
+        let part = self.part;
+        let mut sources = BTreeMap::from([(Some(ValueId::NIL), 1_usize)]);
+        for write in self.acknowledged.iter().chain(&self.pending) {
+            *sources.entry(part.accesses[*write].writes).or_default() += 1;
+        }
+        let never = |write: &usize| (part.accesses[*write].writes, (u32::MAX, Nanos::MAX));
+        let mut open: BTreeMap<_, _> = self.pending.iter().map(never).collect();
+        for (position, read) in part.accesses.iter().enumerate().filter(|(_, it)| !it.pending) {
+            if let Some(until) = open.get_mut(&read.reads).filter(|_| sources[&read.reads] == 1) {
+                let call = part.call(position);
+                let seen = (call.completed, call.completed_at.unwrap_or(Nanos::MAX) + self.settle);
+                *until = seen.min(*until);
+            }
+        }
+        open
     }
 }
 
@@ -277,7 +335,7 @@ fn outcome(
     last_heal: Option<Nanos>,
     Convergence { settle, only, .. }: Convergence,
 ) -> Outcome {
-    let writes = Writes::of(part);
+    let writes = Writes::of(part, settle);
     let has_read = |at: &usize| part.accesses[*at].reads.is_some() && !part.accesses[*at].pending;
     let reads: Vec<usize> = (0..part.len()).filter(has_read).collect();
     let is_unwritten = writes.acknowledged.is_empty() && writes.pending.is_empty();
@@ -441,7 +499,7 @@ mod tests {
     use tribunal_history::NodeId;
 
     use super::*;
-    use crate::timed_history::record_on;
+    use crate::timed_history::{TimedCall, anomalies, record_on};
 
     #[test]
     fn a_later_read_on_the_same_node_replaces_a_stale_one() {
@@ -454,5 +512,51 @@ mod tests {
         let verdict = |record| Convergence::at_once().check(&record, &Budget::DEFAULT)[0].verdict;
         assert_eq!(verdict(record_on(|it| NodeId(it as u16 % 2 + 1), &calls)), Verdict::Valid);
         assert_eq!(verdict(record_on(|it| NodeId(it as u16 + 1), &calls)), Verdict::Invalid);
+    }
+
+    fn anomaly(calls: &[TimedCall<'_>], settle: u64) -> String {
+        let checker = Convergence::after(Nanos::from_millis(settle)).with(FinalReads::Last);
+        let findings = checker.check(&record_on(|it| NodeId(it as u16), calls), &Budget::DEFAULT);
+        anomalies(&findings).concat()
+    }
+
+    #[test]
+    fn a_write_is_lost_only_if_no_final_read_shows_it() {
+        for (answer, expected) in [("2", COPIES_DIFFER_IN_THE_END), ("1", LOST_WRITE)] {
+            let calls = [
+                (1, [0, 10], "write 0 1", "1"),
+                (1, [20, 30], "write 0 2", "2"),
+                (1, [40, 50], "read 0 null", "1"),
+                (2, [40, 50], "read 0 null", answer),
+            ];
+            assert_eq!(anomaly(&calls, 0), expected);
+        }
+    }
+
+    #[test]
+    fn a_write_that_was_seen_before_cannot_come_between_final_reads() {
+        for (earlier, settle, expected) in
+            [("2", 0, COPIES_DIFFER_IN_THE_END), ("1", 0, "unknown"), ("2", 25, "unknown")]
+        {
+            let calls = [
+                (1, [0, 10], "write 0 1", "1"),
+                (3, [20, 30], "write 0 2", "info"),
+                (2, [40, 50], "read 0 null", earlier),
+                (1, [60, 70], "read 0 null", "1"),
+                (2, [80, 90], "read 0 null", "2"),
+            ];
+            assert_eq!(anomaly(&calls, settle), expected, "{earlier} {settle}");
+        }
+    }
+
+    #[test]
+    fn a_run_in_which_one_node_serves_needs_no_second_reader() {
+        let calls = [(0, [0, 10], "write 0 1", "1"), (0, [20, 30], "read 0 null", "1")];
+        let verdict = |rule| {
+            let record = record_on(|_| NodeId(1), &calls);
+            Convergence::at_once().with(rule).check(&record, &Budget::DEFAULT)[0].verdict
+        };
+        let verdicts = [FinalReads::OfRun, FinalReads::Last].map(verdict);
+        assert_eq!(verdicts, [Verdict::Valid, Verdict::Unknown]);
     }
 }

@@ -84,7 +84,8 @@ fn compare_sets(count: u64) {
             (Shape::LIAR, Box::new(SetObject { repeats: number % 2 == 0, ..SetObject::default() }))
         },
     );
-    assert_all_met(&met, &["valid", "unknown", "lost element", "unexpected element"]);
+    let anomalies = ["lost element", "unexpected element", "copies differ in the end"];
+    assert_all_met(&met, &[&["valid", "unknown"][..], &anomalies].concat());
 }
 
 fn compare_full_sets(count: u64) {

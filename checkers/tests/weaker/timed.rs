@@ -119,7 +119,20 @@ fn explains(happened: &[Op], finals: &[&Op], rests: bool) -> bool {
         writes().any(|write| write.pending && write.writes == read.reads && write.begin < read.end)
     };
     let agree = finals.iter().all(|read| read.reads == finals[0].reads);
+    // An uncertain write is over once a read has shown a value that only it can have written.
+    let is_over = |value: &Option<Value>, before: u32| {
+        let sources: Vec<&Op> = writes().filter(|write| write.writes == *value).collect();
+        let was_seen =
+            happened.iter().any(|it| !it.pending && it.reads == *value && it.end < before);
+        sources.iter().all(|write| !write.pending)
+            || sources.len() == 1 && *value != Some(Value::Nil) && was_seen
+    };
+    let conflict = |one: &Op, other: &Op| {
+        let before = one.begin.min(other.begin);
+        one.reads != other.reads && is_over(&one.reads, before) && is_over(&other.reads, before)
+    };
     (agree || !rests)
+        && !finals.iter().any(|one| finals.iter().any(|other| conflict(one, other)))
         && bases.iter().any(|base| {
             finals.iter().all(|read| read.reads.as_ref() == Some(base) || is_late(read))
         })

@@ -111,6 +111,10 @@ pub(super) enum Case {
     Ahead { offset: i64, commit: Option<(i64, u32)>, skipped: Sighting },
     /// A member polled the offset `to`, and its group never got an earlier message.
     Undelivered { skipped: Sighting, to: i64 },
+    /// No node served an acknowledged send, although a run waited for it.
+    Unserved { send: u32 },
+    /// No node listed the acknowledged commit of this call, although a run waited for it.
+    Unlisted { commit: u32 },
 }
 
 /// One case of an anomaly.

@@ -5,6 +5,7 @@ mod commit_order;
 mod committed_offsets;
 mod contents;
 mod group;
+mod overdue;
 mod replay;
 mod senders;
 mod slots;
@@ -14,13 +15,15 @@ mod tests;
 mod text;
 mod walk;
 
+use tribunal_history::anomalies::LOST_WRITE;
 use tribunal_history::properties::LOG;
-use tribunal_history::{DetailKind, Finding, Record, Verdict};
+use tribunal_history::{DetailKind, Finding, Nanos, Record, Verdict};
 
 use self::class::{Class, Classes, Tallies};
 use self::committed_offsets::{judge_committed, unlisted_commits};
 use self::contents::{Contents, Facts};
 use self::group::{Group, judge_group};
+use self::overdue::overdue;
 use self::replay::{Evidence, replay};
 use self::senders::{Best, Senders};
 use self::slots::Slots;
@@ -68,6 +71,8 @@ pub struct Log {
     resumes: Option<bool>,
     /// Classes that count as violations; `None` for all.
     wanted: Option<Classes>,
+    /// Time from which the nodes had to serve everything, if only that is judged.
+    awaited_since: Option<Nanos>,
 }
 
 /// Rules for the place at which a poll begins.
@@ -83,13 +88,22 @@ impl Log {
     /// Checker which expects that a poll of all partitions continues from the last positions of its
     /// process, unless an operation such as `subscribe` moves them.
     pub const fn new() -> Log {
-        Log { subscribed: false, resumes: None, wanted: None }
+        Log { subscribed: false, resumes: None, wanted: None, awaited_since: None }
     }
 
     /// Checker for processes that all belong to consumer groups, which may move their positions at
     /// any time. A poll of one partition still begins where it asks to.
     pub const fn subscribed() -> Log {
-        Log { subscribed: true, resumes: None, wanted: None }
+        Log { subscribed: true, resumes: None, wanted: None, awaited_since: None }
+    }
+
+    /// Loss of a message or a commit that the nodes had to serve from `since` on, and for which a
+    /// run has asked each of them in vain. `None` also if the history itself shows a lost write.
+    #[doc(hidden)]
+    pub fn overdue(record: &Record, since: Nanos) -> Option<Finding> {
+        let checker = Log { awaited_since: Some(since), ..Log::subscribed().only(&[LOST_WRITE]) };
+        let mut findings = checker.check(record, &Budget::DEFAULT).into_iter();
+        findings.find(|finding| finding.verdict == Verdict::Invalid)
     }
 
     /// The checker for these anomalies alone.
@@ -139,13 +153,13 @@ impl Account for Log {
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
         let rules = Rules { subscribed: self.subscribed, resumes: self.resumes == Some(true) };
         let steps = Steps::read(key_calls, rules)?;
-        let result = judge_steps(&steps, self.wanted)?;
+        let result = judge_steps(&steps, self)?;
         if result.verdict != Verdict::Invalid || self.resumes.is_some() || !may_resume(&steps) {
             return Ok(result);
         }
         drop(steps);
         let resumed =
-            judge_steps(&Steps::read(key_calls, Rules { resumes: true, ..rules })?, self.wanted)?;
+            judge_steps(&Steps::read(key_calls, Rules { resumes: true, ..rules })?, self)?;
         if resumed.verdict == Verdict::Invalid {
             return Ok(result);
         }
@@ -156,7 +170,8 @@ impl Account for Log {
     }
 }
 
-fn judge_steps(steps: &Steps<'_>, wanted: Option<Classes>) -> Result<KeyResult, UnknownReason> {
+fn judge_steps(steps: &Steps<'_>, checker: &Log) -> Result<KeyResult, UnknownReason> {
+    let Log { wanted, awaited_since, .. } = *checker;
     let mut tallies = Tallies::default();
     let slots = Slots::of(steps, &mut tallies);
     let walk = walk(steps, &slots, &mut tallies);
@@ -170,9 +185,14 @@ fn judge_steps(steps: &Steps<'_>, wanted: Option<Classes>) -> Result<KeyResult, 
         let line = "values repeat; each other way to match polled messages with sends fails too";
         lines.insert(0, line.to_owned());
     }
-    let shown = wanted.map_or(contents.tallies.gravest(), |it| contents.tallies.gravest_of(it));
+    let awaited = awaited_since.map(|since| match contents.tallies.count(Class::LostWrite) {
+        0 => overdue(steps, contents, since),
+        _ => Tallies::default(),
+    });
+    let tallies = awaited.as_ref().unwrap_or(&contents.tallies);
+    let shown = wanted.map_or(tallies.gravest(), |it| tallies.gravest_of(it));
     let result = if let Some(example) = shown {
-        let count = contents.tallies.count(example.class);
+        let count = tallies.count(example.class);
         KeyResult::invalid(violation(steps, example, count), figures)
     } else if matches!(best, Best::Undecided(_)) {
         let reason = "values repeat, and the budget ended before their sends were found";

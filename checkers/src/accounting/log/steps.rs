@@ -133,6 +133,7 @@ impl<'a> Steps<'a> {
                 return Err(UnknownReason::Bytes(key_calls.budget.bytes));
             }
         }
+        steps.forget_unknown_offsets();
         steps.link_sends();
         steps.restore_names()?;
         Ok(steps)
@@ -388,6 +389,14 @@ impl<'a> Steps<'a> {
         let (partition, messages) = (self.partition(name)?, first..self.polled.len());
         self.moves.push((call, Move::Poll(Batch { partition, origin, messages })));
         Ok(true)
+    }
+
+    /// Kafka answers a send with the offset -1 if it does not know the real one. That is an offset
+    /// only in a log whose polls return negative ones.
+    fn forget_unknown_offsets(&mut self) {
+        if self.polled.iter().all(|message| message.offset >= 0) {
+            self.sends.iter_mut().for_each(|send| _ = send.offset.take_if(|it| *it == -1));
+        }
     }
 
     /// Sets [`Sent::previous`].

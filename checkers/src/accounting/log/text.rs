@@ -43,7 +43,7 @@ pub(super) fn violation(steps: &Steps<'_>, example: &Example, count: u64) -> Key
 /// Calls that the proof of a case names.
 fn calls_of(steps: &Steps<'_>, case: &Case) -> Vec<u32> {
     match case {
-        Case::Passed { send, .. } | Case::NoRoom { send, .. } => {
+        Case::Passed { send, .. } | Case::NoRoom { send, .. } | Case::Unserved { send } => {
             vec![steps.sends[*send as usize].call]
         }
         Case::Clash(first, _) => vec![first.call],
@@ -51,7 +51,7 @@ fn calls_of(steps: &Steps<'_>, case: &Case) -> Vec<u32> {
         Case::Chain(chain) => {
             chain.iter().take(CHAIN_MAX).chain(chain.last()).map(|it| it.writer).collect::<Vec<_>>()
         }
-        Case::Step { before, .. } => vec![*before],
+        Case::Step { before: call, .. } | Case::Unlisted { commit: call } => vec![*call],
         Case::Asked { .. } => Vec::new(),
         Case::Undelivered { skipped, .. } => vec![skipped.call],
         Case::Ahead { commit, skipped, .. } => {
@@ -106,6 +106,25 @@ impl Speaker<'_> {
                     ],
                 )
             }
+            Case::Unserved { send } => {
+                let (value, _, committed) = self.committed(*send);
+                (
+                    format!("{value} was acknowledged, and no node serves it after the recovery"),
+                    vec![
+                        format!("{committed}: {value} is in the log"),
+                        format!("{z} looked for {value} at the end of the log, and got nothing"),
+                        "every node answered so until the recovery limit".to_owned(),
+                    ],
+                )
+            }
+            Case::Unlisted { commit } => (
+                "a commit was acknowledged, and no node lists it after the recovery".to_owned(),
+                vec![
+                    format!("{} was acknowledged, and no commit replaced it", self.name(*commit)),
+                    format!("{z} lacks that commit"),
+                    "every node answered so until the recovery limit".to_owned(),
+                ],
+            ),
             Case::Clash(first, second) => self.clash(first, second),
             Case::Unsent { value, call } => self.unsent(self.steps.key_calls.show(*value), *call),
             Case::Chain(chain) => self.chain(chain),
@@ -196,7 +215,17 @@ impl Speaker<'_> {
                 ],
             ),
             _ => (
-                format!("offset {from} holds {one} and {other}"),
+                match [(first, second), (second, first)]
+                    .into_iter()
+                    .find(|it| self.is_replaced(*it))
+                {
+                    Some((lost, _)) => format!(
+                        "offset {from} holds {one} and {other}, and {} is a lost write: it was \
+                         acknowledged, and no later poll shows it",
+                        self.steps.key_calls.show(lost.value)
+                    ),
+                    None => format!("offset {from} holds {one} and {other}"),
+                },
                 vec![
                     "an offset holds one value".to_owned(),
                     shows,
@@ -204,6 +233,23 @@ impl Speaker<'_> {
                 ],
             ),
         }
+    }
+
+    /// Whether `old` was acknowledged, and a poll shows `new` in its place after the last call that
+    /// shows it anywhere in the partition. O(n).
+    fn is_replaced(&self, (old, new): (&Sighting, &Sighting)) -> bool {
+        let (steps, partition) = (self.steps, self.example.partition);
+        let batches = steps.batches().filter(|(_, batch)| batch.partition == partition);
+        let polled: Vec<_> = batches.flat_map(|it| &steps.polled[it.1.messages.clone()]).collect();
+        let sends =
+            steps.sends.iter().filter(|it| (it.partition, it.value) == (partition, old.value));
+        let acknowledged = sends.map(|it| steps.call(it.call)).filter(|it| is_ok(it));
+        let Some(acknowledged) = acknowledged.map(|it| it.completed).max() else { return false };
+        let shown = polled.iter().filter(|it| it.value == old.value);
+        let last = shown.map(|it| steps.ended[it.call as usize]).fold(acknowledged, u32::max);
+        let mut replacing =
+            polled.iter().filter(|it| (it.offset, it.value) == (new.offset, new.value));
+        replacing.any(|it| steps.call(it.call).invoked > last)
     }
 
     fn unsent(&self, value: String, sender: Option<u32>) -> Described {

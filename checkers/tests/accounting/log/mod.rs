@@ -5,6 +5,7 @@ mod defects;
 mod groups;
 mod operation;
 mod oracle;
+mod overdue;
 mod world;
 
 use std::collections::BTreeMap;
@@ -339,4 +340,27 @@ fn a_search_beyond_the_budget_is_unknown() {
     assert_eq!(finding.verdict, Verdict::Unknown);
     assert!(finding.summary.contains("the budget ended"), "{}", finding.summary);
     assert!(finding.details.iter().any(|line| line.starts_with(Finding::NOT_JUDGED)));
+}
+
+#[test]
+fn the_offset_minus_one_is_unknown_unless_polls_show_it() {
+    let verdict = |polled| {
+        let script = format!(
+            "0 invoke send@7 5\n0 ok send@7 [-1 5]\n0 invoke poll@7\n0 ok poll@7 [[{polled} 5]]"
+        );
+        judge_script(&Log::new(), &script).verdict
+    };
+    assert_eq!([3, -1, -2].map(verdict), [Verdict::Valid, Verdict::Valid, Verdict::Invalid]);
+}
+
+#[test]
+fn a_replaced_message_is_called_lost() {
+    let poll = |value| format!("1 invoke poll@7\n1 ok poll@7 [[0 {value}]]\n");
+    let sends = "0 invoke send@7 5\n0 ok send@7 [0 5]\n2 invoke send@7 6\n2 ok send@7 [0 6]\n";
+    for (polled, lost, kept) in [([5, 6], 5, 6), ([6, 5], 6, 5)] {
+        let found = judge_script(&Log::new(), &[sends, &polled.map(poll).concat()].concat());
+        assert_eq!(found.anomaly, "inconsistent offsets");
+        let is_lost = |value| found.summary.contains(&format!("{value} is a lost write"));
+        assert!(is_lost(lost) && !is_lost(kept), "{}", found.summary);
+    }
 }

@@ -20,7 +20,7 @@ pub(super) fn is_state(ops: &[Op], read: &Op) -> bool {
 }
 
 /// Class of a read that shows no possible state.
-pub(super) fn set_anomaly(ops: &[Op], read: &Op) -> &'static str {
+fn set_anomaly(ops: &[Op], read: &Op) -> &'static str {
     let is_due = |op: &&Op| op.is("add") && done(op) && op.call.completed < read.call.invoked;
     let has_all = ops.iter().filter(is_due).all(|add| read.items().contains(&add.argument));
     if has_all { "unexpected element" } else { "lost element" }

@@ -3,7 +3,7 @@
 
 use tribunal_history::{EventKind, History, Value, Verdict};
 
-use super::elements::{is_state, set_anomaly};
+use super::elements::is_state;
 use super::{Op, OracleResult, done, number, ops, subsets};
 
 /// Reads that may be final, each with whether it is final in every reading of the history.
@@ -72,7 +72,22 @@ pub(crate) fn pn_counter(history: &History) -> OracleResult {
 
 pub(crate) fn converged_set(history: &History) -> OracleResult {
     let (verdict, anomaly, _figures_of_counters) = by_final_reads(history, &|ops, read| {
-        if is_state(ops, read) { "" } else { set_anomaly(ops, read) }
+        let certain = final_reads(history, ops).into_iter().filter(|(_, is_certain)| *is_certain);
+        let kept: Vec<Value> = certain.flat_map(|(read, _)| read.items()).collect();
+        let mut adds = ops.iter().filter(|op| op.is("add"));
+        let is_added = |element: &Value| {
+            let mut adds = ops.iter().filter(|op| op.is("add") && !op.failed());
+            adds.any(|add| add.argument == *element)
+        };
+        if is_state(ops, read) {
+            ""
+        } else if adds.any(|add| done(add) && !kept.contains(&add.argument)) {
+            "lost element"
+        } else if !read.items().iter().all(is_added) {
+            "unexpected element"
+        } else {
+            "copies differ in the end"
+        }
     });
     (verdict, anomaly, Vec::new())
 }

@@ -42,7 +42,7 @@ fn long_test_lost_messages_and_repeated_ids_and_stale_reads_are_found() {
     let tribunal = Tribunal::new();
     run(&tribunal, "once", "broadcast", &["--recovery-limit", "5s"])
         .exits(1)
-        .prints("lost element");
+        .prints("copies differ in the end");
     let page = tribunal.call(&["show", "latest"]).exits(0);
     assert!(page.stdout.contains("broadcast"), "{}", page.stdout);
     run(&tribunal, "random", "unique-ids", &["--nemesis", "none"]).exits(1).prints("duplicate id");

@@ -84,7 +84,9 @@ fn a_lost_value_is_followed_through_its_messages() {
     let tribunal = Tribunal::new();
     let ended = run(&tribunal, "mute", "--recovery-limit 1s").exits(1);
     let blamed = grade(&tribunal, "blamed-value");
-    ended.prints(&format!("a final read lacks {blamed},")).prints("No message with it was sent");
+    ended
+        .prints(&format!("only some final reads show {blamed},"))
+        .prints("No message with it was sent");
     let page = stored(&tribunal, "report-broadcast-none-3.html");
     let first = page.lines().find(|line| line.contains("<option data-story")).unwrap();
     assert!(first.contains("No message with it was sent to ") && first.contains("n3."), "{first}");

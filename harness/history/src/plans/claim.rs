@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::anomalies::FAILED_ASSERTION;
+use crate::anomalies::{COPIES_DIFFER_IN_THE_END, FAILED_ASSERTION, LOST_ELEMENT};
 use crate::assertions::{allowed_message, checker_of, identity};
+use crate::properties::CONVERGED_SET;
 use crate::{FaultFamily, FaultLimit, FaultProfile, Promise};
 
 /// Promises of a system, each with the faults under which it holds. A run must keep the promise of
@@ -55,8 +56,12 @@ impl ClaimLevel {
 
     /// Whether this level allows an anomaly that a checker found. A level that allows a cycle of
     /// transactions also allows its milder forms, which need the order of processes or real time.
+    /// One that lets a set lose an element also lets single copies lack it.
     pub fn permits(&self, checker: &str, anomaly: &str) -> bool {
-        let plain = anomaly.trim_end_matches("-process").trim_end_matches("-realtime");
+        let plain = match (checker, anomaly) {
+            (CONVERGED_SET, COPIES_DIFFER_IN_THE_END) => LOST_ELEMENT,
+            _ => anomaly.trim_end_matches("-process").trim_end_matches("-realtime"),
+        };
         // A finding has only the beginning of a long message.
         let mut messages = self.allows.iter().filter_map(|it| allowed_message(it));
         [anomaly, plain].into_iter().any(|anomaly| {
