@@ -28,6 +28,10 @@ class Planted(Enum):
     UNREAD_LOSS = "unread-loss"
     # Changes are acknowledged and dropped, so the final polls never reach the end of a log.
     DROPPED_WRITES = "dropped-writes"
+    # The nodes refuse every change, and answer all else.
+    REFUSED_CHANGES = "refused-changes"
+    # A broker forgets the commits so far, and keeps later ones.
+    FORGOTTEN_COMMITS = "forgotten-commits"
 
 
 class Cluster(Enum):
@@ -139,6 +143,14 @@ def occasional_defects(workload: str) -> list[ObjectCell]:
     return [ObjectCell(defect, workload, use) for defect in defects for use in uses]
 
 
+def partial_defects(workload: str) -> list[ObjectCell]:
+    """Defects that the final reads alone do not show."""
+    # A lock may refuse forever, because its holder may have crashed.
+    defects = [] if workload == "lock" else [Planted.REFUSED_CHANGES]
+    defects += [Planted.FORGOTTEN_COMMITS] if workload == "broker" else []
+    return [ObjectCell(defect, workload, Use.RUN) for defect in defects]
+
+
 def on_processes() -> list[ObjectCell]:
     """Live shrinking and live repetitions have rules of their own."""
     live = Cluster.PROCESS
@@ -157,7 +169,7 @@ def on_processes() -> list[ObjectCell]:
 
 
 def object_cells() -> list[ObjectCell]:
-    virtual = [second_defects(it) + occasional_defects(it) for it in OBJECTS]
+    virtual = [second_defects(it) + occasional_defects(it) + partial_defects(it) for it in OBJECTS]
     return [cell for cells in (*virtual, on_processes()) for cell in cells]
 
 
@@ -170,5 +182,7 @@ SAMPLED = (
     "data-loss+wrong-read/bank/virtual/shrink",
     "data-loss+wrong-read/bank/virtual/test-*",
     "correct/broker/virtual/regression",
+    "forgotten-commits/broker/virtual/run",
+    "refused-changes/list-append/virtual/run",
     "sometimes-dropped-writes/broker/virtual/*",
 )

@@ -139,6 +139,8 @@ class Node:
             for line in journal:
                 store.apply(*json.loads(line))
         self.states, self.store = [store], store.after_loss() if self.has_lost_data else store
+        if self.has_since_restart("forgotten-commits") and store.data.pop("committed", None):
+            self.show("forgotten-commits")
 
     def perform(self, workload: str, call: Call) -> dict[str, Any]:
         if not self.states:
@@ -149,6 +151,9 @@ class Node:
         right, correct = attempt(self.states[-1], call)
         answer, store = attempt(self.store, call)
         is_change = correct.data != self.states[-1].data
+        if is_change and self.has_since_restart("refused-changes"):
+            self.show("refused-changes")
+            return REFUSED
         if answer != right and self.has_since_restart("unread-loss"):
             self.show("unread-loss")
             return REFUSED

@@ -27,18 +27,26 @@ pub(crate) struct GroupMembers {
 #[derive(Clone, Debug)]
 struct Member {
     random: Random,
-    is_subscribed: bool,
-    /// Partitions and last offsets of the latest poll, until they are committed.
-    uncommitted: Vec<Value>,
+    stage: Stage,
+}
+
+/// Step that a member takes next. Lists have partitions with the last offsets of its latest poll.
+#[derive(Clone, Debug)]
+enum Stage {
+    Subscribing,
+    /// It could not subscribe. A poll outside the group shows whether anything else works.
+    Probing,
+    Drawing,
+    /// A commit would erase the evidence if the broker has forgotten the last one. So it first
+    /// lists the offsets, and leaves out the partitions that lack their commit.
+    Listing(Vec<(i64, i64)>),
+    Committing(Vec<(i64, i64)>),
 }
 
 impl GroupMembers {
     pub(crate) fn new(options: &GeneratorOptions) -> GroupMembers {
-        let member = |thread| Member {
-            random: options.random_of(thread),
-            is_subscribed: false,
-            uncommitted: Vec::new(),
-        };
+        let member =
+            |thread| Member { random: options.random_of(thread), stage: Stage::Subscribing };
         GroupMembers {
             partitions: options.active_keys().into(),
             members: (0..options.concurrency).map(member).collect(),
@@ -59,40 +67,78 @@ fn of_group(function: &str, argument: Value) -> Operation {
 }
 
 /// Partition and last offset of each partition in the result of a poll.
-fn last_offsets(polled: &Value) -> Vec<Value> {
-    let last = |(partition, log)| {
-        let offset = messages(log).map(|(offset, _)| offset).max()?;
-        Some(Value::pair(Value::Int(partition), Value::Int(offset)))
-    };
+fn last_offsets(polled: &Value) -> Vec<(i64, i64)> {
+    let last = |(partition, log)| Some((partition, messages(log).map(|(offset, _)| offset).max()?));
     messages(polled).filter_map(last).collect()
+}
+
+/// Partition and the rest of each send among the steps of a transaction.
+fn sends(steps: &Value) -> impl Iterator<Item = (i64, &Value)> {
+    steps.as_array().unwrap_or_default().iter().filter_map(|step| match step.as_array()? {
+        [_, Value::Int(partition), sent] => Some((*partition, sent)),
+        _ => None,
+    })
+}
+
+/// Result of the poll among the steps of a transaction.
+fn polled(steps: &Value) -> Option<&Value> {
+    steps.as_array()?.iter().find_map(|step| Some(step.as_pair()?.1))
+}
+
+impl Stage {
+    fn after_poll(polled: Option<&Value>) -> Stage {
+        let offsets = polled.map(last_offsets).unwrap_or_default();
+        if offsets.is_empty() { Stage::Drawing } else { Stage::Listing(offsets) }
+    }
+}
+
+impl GroupMembers {
+    fn end_transaction(&mut self, thread: u32, steps: &Value, outcome: &Outcome) {
+        let answers = if let Outcome::Ok(answers) = outcome { answers } else { steps };
+        for ((partition, message), (_, sent)) in
+            sends(steps).zip(sends(answers).chain(sends(steps)))
+        {
+            let send = Operation::new(Function::Send, partition, message.clone());
+            let outcome = match outcome {
+                Outcome::Ok(_) => Outcome::Ok(sent.clone()),
+                other => other.clone(),
+            };
+            self.final_polls.completed(thread, partition, &send, &outcome);
+        }
+    }
 }
 
 impl Generator for GroupMembers {
     fn next(&mut self, thread: u32, _node: NodeId) -> Option<Operation> {
         self.failed_lists = 0;
-        let Member { random, is_subscribed, uncommitted } =
-            self.members.get_mut(thread as usize)?;
+        let probe = self.probe();
+        let Member { random, stage } = self.members.get_mut(thread as usize)?;
         let partitions = list((0..self.partitions as i64).map(Value::Int));
-        if !*is_subscribed {
-            return Some(of_group("subscribe", partitions));
-        }
-        if !uncommitted.is_empty() {
-            self.commits.begin(thread);
-            return Some(of_group("commit", list(uncommitted.drain(..))));
+        match stage {
+            Stage::Subscribing => return Some(of_group("subscribe", partitions)),
+            Stage::Probing => return Some(probe),
+            Stage::Listing(_) => return Some(of_group("committed", partitions)),
+            Stage::Committing(offsets) => {
+                self.commits.begin(thread);
+                let pair = |it: &(i64, i64)| Value::pair(Value::Int(it.0), Value::Int(it.1));
+                return Some(of_group("commit", list(offsets.iter().map(pair))));
+            }
+            Stage::Drawing => {}
         }
         let kind = random.below(40);
         let mut message = || {
+            let partition = random.below(self.partitions) as i64;
             self.last_message += 1;
-            (random.below(self.partitions) as i64, Value::Int(self.last_message))
+            self.final_polls.sending(thread, partition);
+            (partition, Value::Int(self.last_message))
         };
         Some(match kind {
             // A member that joins again makes the group rebalance.
             0 => of_group("subscribe", partitions),
-            1..4 => of_group("committed", partitions),
-            4..18 => of_group("poll", Value::Nil),
-            18..32 => {
+            1 => of_group("committed", partitions),
+            2..16 => of_group("poll", Value::Nil),
+            16..32 => {
                 let (partition, message) = message();
-                self.final_polls.sending(thread, partition);
                 Operation::new(Function::Send, partition, message)
             }
             _ => {
@@ -107,35 +153,36 @@ impl Generator for GroupMembers {
         if let Value::Int(partition) = operation.key {
             self.final_polls.completed(thread, partition, operation, outcome);
         }
-        match (operation.function.as_str(), outcome) {
+        let function = operation.function.as_str();
+        match (function, outcome) {
+            ("txn", _) => self.end_transaction(thread, &operation.value, outcome),
             ("commit", _) => self.commits.end(thread, &operation.value, outcome),
             ("committed", Outcome::Fail(_) | Outcome::Info(_)) => self.failed_lists += 1,
             _ => {}
         }
-        let Some(member) = self.members.get_mut(thread as usize) else { return };
-        match (operation.function, outcome) {
+        let Some(Member { stage, .. }) = self.members.get_mut(thread as usize) else { return };
+        *stage = match (std::mem::replace(stage, Stage::Drawing), outcome) {
+            (Stage::Probing, _) => Stage::Subscribing,
+            (_, Outcome::Info(_) | Outcome::Fail(_)) if function == "subscribe" => Stage::Probing,
             // The client may go on with a new connection.
-            (_, Outcome::Info(_) | Outcome::Fail(_)) => member.is_subscribed = false,
-            (Function::Poll, Outcome::Ok(polled)) if operation.key.is_nil() => {
-                member.uncommitted = last_offsets(polled);
+            (_, Outcome::Info(_) | Outcome::Fail(_)) => Stage::Subscribing,
+            (Stage::Listing(mut offsets), Outcome::Ok(listed)) => {
+                let lacking = self.commits.lacking(listed);
+                offsets.retain(|(partition, _)| !lacking.contains(partition));
+                if offsets.is_empty() { Stage::Drawing } else { Stage::Committing(offsets) }
             }
-            (Function::Txn, Outcome::Ok(Value::List(steps))) => {
-                for step in steps.iter() {
-                    let Value::List(parts) = step else { continue };
-                    match &parts[..] {
-                        [_, polled] => member.uncommitted = last_offsets(polled),
-                        [_, Value::Int(partition), sent] => {
-                            let message = sent.as_pair().map_or(sent, |(_, message)| message);
-                            let send = Operation::new(Function::Send, *partition, message.clone());
-                            let sent = Outcome::Ok(sent.clone());
-                            self.final_polls.completed(thread, *partition, &send, &sent);
-                        }
-                        _ => {}
-                    }
-                }
-            }
-            (function, _) => member.is_subscribed |= function == Function::named("subscribe"),
-        }
+            (_, Outcome::Ok(result)) => match operation.function {
+                Function::Poll if operation.key.is_nil() => Stage::after_poll(Some(result)),
+                Function::Txn => Stage::after_poll(polled(result)),
+                _ => Stage::Drawing,
+            },
+        };
+    }
+
+    fn is_empty_answer(&self, operation: &Operation, result: &Value) -> bool {
+        operation.function == Function::Poll
+            && operation.key.is_nil()
+            && last_offsets(result).is_empty()
     }
 
     fn final_reads(&self) -> Vec<Operation> {
@@ -147,7 +194,7 @@ impl Generator for GroupMembers {
 
     fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {
         match read.function.as_str() {
-            "committed" => (!self.commits.are_in(result)).then(|| read.clone()),
+            "committed" => (!self.commits.lacking(result).is_empty()).then(|| read.clone()),
             _ => self.final_polls.next_part(read, result),
         }
     }

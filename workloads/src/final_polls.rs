@@ -10,8 +10,8 @@ const FINAL_POLL_MESSAGES: i64 = 1_000;
 /// Messages for which the final polls wait.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FinalPolls {
-    /// Key of the send that a thread has under way.
-    sending: BTreeMap<u32, i64>,
+    /// Thread and key of each send that is under way.
+    sending: BTreeSet<(u32, i64)>,
     /// Key and offset of each acknowledged message.
     offsets: BTreeSet<(i64, i64)>,
     /// For each key, whether a poll returned a message. It has the messages that were polled, and
@@ -21,16 +21,16 @@ pub(crate) struct FinalPolls {
 
 impl FinalPolls {
     pub(crate) fn sending(&mut self, thread: u32, key: i64) {
-        self.sending.insert(thread, key);
+        self.sending.insert((thread, key));
     }
 
     pub(crate) fn completed(&mut self, thread: u32, key: i64, done: &Operation, outcome: &Outcome) {
-        self.sending.remove(&thread);
+        self.sending.remove(&(thread, key));
         let Outcome::Ok(result) = outcome else { return };
         let is_polled = self.is_polled.entry(key).or_default();
         match (done.function, result.as_pair().map_or(result, |(offset, _)| offset)) {
-            // A client that does not know the offset repeats the message.
-            (Function::Send, Value::Int(offset)) if *result != done.value => {
+            // A client that does not know the offset repeats the message, or gives -1.
+            (Function::Send, Value::Int(offset)) if *result != done.value && *offset != -1 => {
                 self.offsets.insert((key, *offset));
             }
             (Function::Send, _) => {
@@ -59,7 +59,7 @@ impl FinalPolls {
         }
         let Some(last) = last else {
             let lacks = self.is_polled.get(key).is_some_and(|all| all.values().any(|it| !it));
-            return (lacks || self.sending.values().any(|it| it == key)).then(|| read.clone());
+            return (lacks || self.sending.iter().any(|it| it.1 == *key)).then(|| read.clone());
         };
         let value =
             Value::pair(Value::Int(last.saturating_add(1)), Value::Int(FINAL_POLL_MESSAGES));

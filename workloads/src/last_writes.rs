@@ -1,7 +1,8 @@
 //! Load on registers, maps, sets or counters that tells lost writes from stale reads.
 //!
-//! The next write of a key erases the evidence of a loss. So some writes go to keys of their own,
-//! and the final reads wait for the last write of every key.
+//! The next write of a key erases the evidence of a loss, a read may mend its copies, and a few
+//! keys may leave some nodes without data. So some writes go to keys of their own, which only the
+//! final reads ask for. These wait for the last write of every key.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -149,9 +150,10 @@ impl Generator for LastWrites {
     }
 
     fn next(&mut self, thread: u32, node: NodeId) -> Option<Operation> {
+        use Function::{Add, Append, Put, Write};
         let mut operation = self.inner.next(thread, node)?;
         if let Some(singles) = &mut self.singles
-            && matches!(operation.function, Function::Write | Function::Put | Function::Append)
+            && matches!(operation.function, Write | Put | Append | Add)
         {
             singles.offer(&mut operation);
         }
@@ -280,6 +282,18 @@ mod tests {
                 |read: &&Operation| store.get(&read.key).is_some_and(|it| it.len() == 2);
             let singles = load.final_reads().iter().filter(is_single).count();
             assert!((50..=101).contains(&singles), "{workload}: {singles}");
+        }
+    }
+
+    #[test]
+    fn some_adds_go_to_keys_that_the_load_never_reads() {
+        for workload in ["set", "counter"] {
+            let (load, store) = loaded(workload);
+            let is_single = |read: &&Operation| read.key >= Value::Int(FIRST_SINGLE_KEY);
+            let reads = load.final_reads();
+            let singles: Vec<_> = reads.iter().filter(is_single).collect();
+            assert!((50..=101).contains(&singles.len()), "{workload}: {}", singles.len());
+            assert!(singles.iter().all(|read| store[&read.key].len() == 2));
         }
     }
 

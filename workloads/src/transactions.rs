@@ -8,7 +8,7 @@ use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 use crate::key_slots::{KeySlots, UNUSED_KEY};
 use crate::{Generator, GeneratorOptions, KeyDistribution, TransactionShape};
 
-/// Number of keys that one final transaction reads.
+/// Largest number of keys that one final transaction reads.
 const FINAL_READS_MAX: usize = 8;
 
 /// Number of writes to a pair of `write-skew` before the next pair replaces it.
@@ -164,7 +164,9 @@ impl Generator for Transactions {
 
     fn final_reads(&self) -> Vec<Operation> {
         let reads: Vec<Value> = self.written.iter().copied().map(read).collect();
-        reads.chunks(FINAL_READS_MAX).map(|reads| transaction(reads.to_vec())).collect()
+        // The system may support no longer transactions than those of the load.
+        let length = (self.shape.length_max as usize).clamp(1, FINAL_READS_MAX);
+        reads.chunks(length).map(|reads| transaction(reads.to_vec())).collect()
     }
 
     fn probe(&self) -> Operation {

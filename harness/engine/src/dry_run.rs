@@ -4,16 +4,19 @@
 //! Everything succeeds after a fixed time: nodes start, faults are installed and healed, and an
 //! in-process object executes every operation. There is no simulated network, so nothing can fail.
 
+mod group;
+
 use std::collections::BTreeMap;
 
 use tribunal_cluster::{Cause, Command, DriverEvent, Entry, Interpreter};
 use tribunal_history::{
-    FaultId, FaultRecord, Injection, Nanos, NodeId, NodeRole, NodeState, Record, Role, Roles,
-    TestFile,
+    FaultId, FaultRecord, Injection, Nanos, NodeId, NodeRole, NodeState, Object, Operation, Record,
+    Role, Roles, TestFile,
 };
 use tribunal_systems::{Adapter, MemoryAdapter};
 
 use crate::run::{Run, RunOptions, RunSummary};
+use group::Group;
 
 /// Duration of an operation.
 const OPERATION_TIME: Nanos = Nanos::from_millis(2);
@@ -36,6 +39,7 @@ pub fn dry_run_with(options: RunOptions, test: &TestFile, events: usize) -> DryR
     let nodes = options.plan.nodes;
     let system = MemoryAdapter::new(options.object);
     let mut driver = DryRunDriver {
+        group: (options.object == Object::Log).then(Group::default),
         run: Run::with_test(options, test),
         nodes,
         pending: BTreeMap::new(),
@@ -66,6 +70,8 @@ struct DryRunDriver {
     record: Record,
     faults: BTreeMap<FaultId, FaultRecord>,
     system: MemoryAdapter,
+    /// `None` unless the object is a log.
+    group: Option<Group>,
 }
 
 impl DryRunDriver {
@@ -100,7 +106,11 @@ impl DryRunDriver {
     fn execute(&mut self, now: Nanos, command: Command) {
         match command {
             Command::Invoke { id, process, operation, .. } => {
-                let outcome = self.system.invoke(process, &operation);
+                let perform = |operation: &Operation| self.system.invoke(process, operation);
+                let outcome = match &mut self.group {
+                    Some(group) => group.invoke(&operation, &perform),
+                    None => perform(&operation),
+                };
                 self.schedule(now + OPERATION_TIME, DriverEvent::Completed { id, outcome });
             }
             Command::Abandon(_) => {}

@@ -1,6 +1,6 @@
-//! Commits that the final list of a group's offsets must show.
+//! Commits that a list of the group's offsets must show.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::{Outcome, Value};
 
@@ -50,13 +50,14 @@ impl Commits {
         }
     }
 
-    /// Whether the result of a `committed` shows such a commit in each partition that has one.
-    pub(super) fn are_in(&self, listed: &Value) -> bool {
+    /// Partitions in which the result of a `committed` lacks such a commit.
+    pub(super) fn lacking(&self, listed: &Value) -> BTreeSet<i64> {
         let listed: BTreeMap<i64, i64> = offsets(listed).collect();
-        self.acknowledged.iter().all(|(partition, commits)| {
+        let lacks = |(partition, commits): &(&i64, &Vec<(i64, u64)>)| {
             let possible =
                 commits.iter().map(|(offset, _)| offset).chain(self.unsure.get(partition));
-            listed.get(partition) >= possible.min()
-        })
+            listed.get(partition) < possible.min()
+        };
+        self.acknowledged.iter().filter(lacks).map(|(partition, _)| *partition).collect()
     }
 }

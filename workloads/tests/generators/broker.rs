@@ -27,6 +27,8 @@ enum Defect {
     Starves,
     /// The committed offsets are gone after the load.
     ForgetsCommits,
+    /// They are gone in the middle of the load, and later commits work.
+    ForgetsCommitsOnce,
 }
 
 struct Broker {
@@ -137,7 +139,11 @@ fn finding(defect: Option<Defect>, seed: u64) -> Finding {
         Broker { defect, random: Seed(seed).random(), partitions, positions, committed };
     let (mut history, mut processes) = (History::new(), [0, 1, 2, 3, 4]);
     let mut run = |thread: u32, operation: &Operation, may_crash: bool| {
-        if !may_crash && defect == Some(Defect::ForgetsCommits) {
+        let forgets_now = history.len() >= 3_000 && operation.function == Function::Send;
+        if !may_crash && defect == Some(Defect::ForgetsCommits)
+            || forgets_now
+                && broker.defect.take_if(|it| *it == Defect::ForgetsCommitsOnce).is_some()
+        {
             broker.committed.clear();
         }
         let process = &mut processes[thread as usize];
@@ -186,9 +192,11 @@ fn a_correct_broker_is_valid_and_each_defect_is_found() {
 
 #[test]
 fn a_group_without_messages_or_commits_is_not_valid() {
-    for (defect, reason) in
-        [(Defect::Starves, "no poll of the consumer group"), (Defect::ForgetsCommits, "forgotten")]
-    {
+    for (defect, reason) in [
+        (Defect::Starves, "no poll of the consumer group"),
+        (Defect::ForgetsCommits, "forgotten"),
+        (Defect::ForgetsCommitsOnce, "forgotten"),
+    ] {
         let found = finding(Some(defect), 1);
         assert!(found.verdict == Verdict::Unknown && found.summary.contains(reason), "{found:#?}");
     }
@@ -208,4 +216,24 @@ fn the_final_list_waits_for_commits_unless_refused() {
         generator.completed(0, &read, &Outcome::Fail(ErrorClass::Rejected));
     }
     assert_eq!(generator.after_failure(&read), generator.probe());
+}
+
+#[test]
+fn the_final_polls_wait_for_an_open_transaction() {
+    let options = GeneratorOptions { keys: Some(1), ..GeneratorOptions::new(Seed(1), 1) };
+    let mut generator = (find("broker").unwrap().generator)(&options);
+    let transaction = loop {
+        let operation = generator.next(0, NodeId(1)).unwrap();
+        match operation.function {
+            Function::Txn => break operation,
+            Function::Send => {
+                generator.completed(0, &operation, &Outcome::Fail(ErrorClass::Rejected))
+            }
+            _ => generator.completed(0, &operation, &Outcome::Ok(list([]))),
+        }
+    };
+    let poll = generator.final_reads().remove(0);
+    assert_eq!(generator.next_part(&poll, &list([])), Some(poll.clone()));
+    generator.completed(0, &transaction, &Outcome::Fail(ErrorClass::Rejected));
+    assert_eq!(generator.next_part(&poll, &list([])), None);
 }

@@ -457,3 +457,16 @@ fn a_watcher_resumes_and_the_last_poll_reaches_every_change() {
     let mut later = std::iter::from_fn(|| generator.next(0, NodeId(1)));
     assert_eq!(later.find(|it| it.function == Function::Poll), Some(poll(80)));
 }
+
+#[test]
+fn final_transactions_are_no_longer_than_those_of_the_load() {
+    for length in [1, 3] {
+        let given = [("max-txn-length".to_owned(), length.to_string())].into();
+        let options = GeneratorOptions::read(Seed(1), 10, &given).unwrap();
+        let mut generator = (find("list-append").unwrap().generator)(&options);
+        (0..500).for_each(|turn| drop(generator.next(turn % 10, NodeId(1))));
+        let lengths =
+            generator.final_reads().into_iter().map(|it| it.value.as_array().unwrap().len());
+        assert_eq!(lengths.max(), Some(length));
+    }
+}

@@ -96,20 +96,46 @@ fn processes_that_nodes_started_end_with_a_killed_controller() {
     wait_until("both children end", || sleeping() == 0);
 }
 
+/// Numbers of the busy keys, and of those that are written once, among the first operations.
+fn keys(tribunal: &Tribunal, folder: &str, workload: &str) -> (usize, usize) {
+    let flags = ["run", "--system", folder, "--workload", workload, "--seed", "1", "--dry-run"];
+    let events = tribunal.call(&flags).exits(0).stdout;
+    let keys = events.split("\"key\":").skip(1).filter_map(|rest| rest.split(',').next());
+    let keys: std::collections::BTreeSet<i64> = keys.map(|it| it.parse().unwrap()).collect();
+    (keys.range(..1_000_000_000).count(), keys.range(1_000_000_000..).count())
+}
+
 #[test]
-fn a_convergent_system_gets_one_key() {
+fn a_convergent_system_gets_one_busy_key_and_quiet_ones() {
     let tribunal = Tribunal::new();
     let folder = new_system(&tribunal);
-    let keys = |workload: &str| {
-        let flags = ["run", "--system", &folder, "--workload", workload, "--dry-run"];
-        let events = tribunal.call(&flags).exits(0).stdout;
-        let keys = events.split("\"key\":").skip(1).filter_map(|rest| rest.split(',').next());
-        keys.collect::<std::collections::BTreeSet<_>>().len()
-    };
+    let all = || ["register", "counter"].map(|workload| keys(&tribunal, &folder, workload));
     replace(&folder, "system.toml", "[\"register\"]", "[\"register\", \"counter\"]");
-    assert!(keys("register") > 1 && keys("counter") > 1);
+    assert!(matches!(all(), [(2.., 0), (2.., 0)]), "{:?}", all());
     replace(&folder, "system.toml", "\"linearizable\"", "\"convergent\"");
-    assert_eq!((keys("register"), keys("counter")), (1, 1));
+    assert!(matches!(all(), [(1, 1..), (1, 1..)]), "{:?}", all());
+    replace(&folder, "system.toml", "[options]\n", "[options]\nkeys = 3\n");
+    assert!(matches!(all(), [(2..=3, 1..), (2..=3, 1..)]), "{:?}", all());
+    replace(&folder, "system.toml", "keys = 3", "keys = 1");
+    assert_eq!(all(), [(1, 0), (1, 0)]);
+    // No workload accepts this value, so it means something else to the folder.
+    replace(&folder, "system.toml", "keys = 1", "keys = \"hashed\"");
+    assert!(matches!(all(), [(1, 1..), (1, 1..)]), "{:?}", all());
+}
+
+#[test]
+fn removals_that_no_checker_judges_are_refused() {
+    let tribunal = Tribunal::new();
+    let folder = new_system(&tribunal);
+    let mix =
+        "[[workload]]\nname = 'shrinks'\nobject = 'set'\nfunctions = { add = 2, remove = 1 }\n";
+    replace(&folder, "system.toml", "[[claim]]", &format!("{mix}[[claim]]"));
+    let plan =
+        || tribunal.call(&["run", "--system", &folder, "--workload", "shrinks", "--dry-run"]);
+    plan().exits(0);
+    replace(&folder, "system.toml", "\"linearizable\"", "\"nothing-lost\"");
+    replace(&folder, "system.toml", "[\"register\"]", "[\"set\"]");
+    plan().exits(64).prints("use the workload or-set");
 }
 
 /// Replaces the server's `perform`. All nodes append their changes to one file, and node k sees a

@@ -2,7 +2,7 @@
 
 use tribunal_checkers::Budget;
 use tribunal_history::anomalies::FAILED_ASSERTION;
-use tribunal_history::properties::RIGHTS;
+use tribunal_history::properties::{LOG, RIGHTS};
 use tribunal_history::{
     Cost, FaultProfile, Finding, GateKind, Nanos, Record, RunState, Trial, Verdict,
 };
@@ -63,8 +63,10 @@ pub fn judge_run(
     budget: &Budget<'_>,
 ) {
     let circumstances = evidence.circumstances(trial);
-    let (of_rights, observed): (Vec<_>, Vec<_>) =
+    let (of_rights, mut observed): (Vec<_>, Vec<_>) =
         evidence.observed.into_iter().partition(|finding| finding.checker == RIGHTS);
+    // Otherwise the claim does not promise to keep messages.
+    observed.retain(|it| it.checker != LOG || obligations.names().any(|name| name == LOG));
     if !evidence.is_cut_short {
         let mut sorted = obligations.check_run(record, &circumstances, budget);
         sorted.add(observed.into_iter().map(|it| obligations.observed(it, record, &circumstances)));

@@ -6,7 +6,7 @@ mod prefix_monitor;
 mod prefix_tests;
 
 use tribunal_checkers::{Budget, Checker, IsolationLevel, Monitor};
-use tribunal_history::properties::NOTHING_INVENTED;
+use tribunal_history::properties::{LOG, NOTHING_INVENTED};
 use tribunal_history::{
     Claim, ClaimLevel, FaultProfile, Finding, Nanos, Object, Promise, Record, TestFile, Verdict,
 };
@@ -38,7 +38,7 @@ pub struct Obligations {
 #[non_exhaustive]
 pub struct Load {
     /// Whether reads may be stale even without faults, and a checker takes the last ones as final.
-    /// The run then uses one key, because it waits for the copies of only one key to agree.
+    /// A run then waits for the copies of one key to agree, unless it compares those of every key.
     pub has_one_key: bool,
     /// Whether polls of a log may be stale, so that the last ones must wait for every message.
     pub has_stale_polls: bool,
@@ -215,14 +215,17 @@ impl Obligations {
         sorted
     }
 
-    /// Judges a finding that comes from observing the nodes, such as a violated invariant.
+    /// Judges a finding that comes from observing the nodes, such as a violated invariant or an
+    /// overdue message.
     pub(super) fn observed(
         &self,
         finding: Finding,
         record: &Record,
         circumstances: &Circumstances,
     ) -> Judged {
-        let standing = || self.excuses(record, circumstances).standing(None, &finding, finding.at);
+        let of_log = self.checkers.iter().find(|it| finding.checker == LOG && it.1.name() == LOG);
+        let (promise, excuses) = (of_log.and_then(|it| it.0), self.excuses(record, circumstances));
+        let standing = || excuses.standing(promise, &finding, finding.at);
         let standing = (finding.verdict == Verdict::Invalid).then(standing);
         (finding, standing)
     }

@@ -13,8 +13,8 @@ use super::Run;
 use super::last_answers::comparable;
 use super::phases::FINAL_READ_TIME;
 
-/// Number of keys that every node is asked for. A longer run takes the keys that lack an awaited
-/// write, and its last ones.
+/// Number of keys that every node is asked for, unless the verdict depends on each. A longer run
+/// takes its last ones.
 const KEYS_MAX: usize = 1_000;
 /// Number of failures in a row after which a node is not asked again.
 const FAILURES_MAX: u32 = 5;
@@ -124,8 +124,9 @@ impl Run {
             && !self.generator.limits_final_reads();
         let mut reads = applies.then(|| self.generator.final_reads())?;
         reads.retain(|read| read.function.is_read());
-        reads.sort_by_key(|read| self.generator.awaits_write(read));
-        reads.drain(..reads.len().saturating_sub(KEYS_MAX));
+        if self.generator.awaits_write(&self.probe).is_none() {
+            reads.drain(..reads.len().saturating_sub(KEYS_MAX));
+        }
         let readers = self.phases.recovered.keys().map(|node| (*node, Reader::default())).collect();
         Some(CopyReads {
             object: self.object,

@@ -36,6 +36,11 @@ impl LastAnswers {
         LastAnswers { object, answers, answered, changed, asked, acknowledged, behind: Vec::new() }
     }
 
+    /// Whether the answers must agree.
+    pub(super) const fn are_compared(&self) -> bool {
+        self.answers.is_some()
+    }
+
     /// Notes a change that was acknowledged. Earlier reads may miss it, so they must be repeated.
     pub(super) const fn note_change(&mut self, now: Nanos) {
         self.acknowledged = now;

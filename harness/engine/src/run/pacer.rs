@@ -23,7 +23,7 @@ use outage::Outage;
 
 /// Time between two looks at the system, and by which a heal or a start is put off each time.
 const STEP: Nanos = Nanos::from_millis(100);
-/// Time by which a load may last longer than planned, unless the system states a slow failover.
+/// Time by which a load may last longer than planned, unless the system states long times.
 const EXTENSION_MAX: Nanos = Nanos::from_secs(300);
 /// Shortest limit of the wait for a failover.
 const WAIT_MIN: Nanos = Nanos::from_secs(10);
@@ -72,6 +72,12 @@ impl Live {
     /// Time of a failover, as stated or measured.
     fn failover(&self) -> Option<Nanos> {
         self.fitting.stated_failover().max(self.pacer.failover)
+    }
+
+    /// Stated time after which the nodes take a peer for down that faults of this family have hit.
+    pub(super) fn time_to_notice(&self, family: FaultFamily) -> Option<Nanos> {
+        use FaultFamily::{Kill, Partition, Pause, Power};
+        self.fitting.times.notice.filter(|_| matches!(family, Partition | Kill | Pause | Power))
     }
 
     /// Gives up on failovers, except after the first attempt at a leader. That fault may have come
@@ -144,7 +150,8 @@ impl Run {
 
     /// Latest end of the load.
     fn latest_end(&self, live: &Live, load: Nanos) -> Nanos {
-        let slow = live.fitting.stated_failover().unwrap_or_default().times(10);
+        let stated = live.fitting.stated_failover().max(live.fitting.times.notice);
+        let slow = stated.unwrap_or_default().times(10);
         let more = if live.fitting.is_open_ended { EXTENSION_MAX.max(slow) } else { Nanos::ZERO };
         load + self.plan.time_limit + more
     }
@@ -259,7 +266,10 @@ impl Run {
             && now < load + FIRST_CHANGE_WAIT;
         let must_wait =
             !due.is_empty() && (is_recovering || is_empty || self.awaits_first_command());
-        if must_wait && now < self.latest_wait(live, load) {
+        // A fault that meets a restarting node would be skipped.
+        let is_healing = |it: &Outage| self.faults.entries[it.index].stage == Stage::Healing;
+        let awaits_heal = is_recovering && live.pacer.outage.as_ref().is_some_and(is_healing);
+        if must_wait && (awaits_heal || now < self.latest_wait(live, load)) {
             return self.faults.put_off(now + STEP, load);
         }
         for index in due {
@@ -320,6 +330,11 @@ impl Run {
             let planned = fault.lasts.unwrap_or_default();
             let wanted = drawn.unwrap_or(planned.max(failover + Nanos(failover.0 / 4)));
             fault.lasts = Some(wanted.min(room.max(planned)));
+        }
+        if let Some(notice) = live.time_to_notice(fault.family).filter(|_| is_free && is_needed) {
+            // Half as long again, so that the system also acts on what it has noticed.
+            let wanted = (notice + Nanos(notice.0 / 2)).min(room);
+            fault.lasts = fault.lasts.map(|lasts| lasts.max(wanted));
         }
         let may_lead =
             fault.lasts.is_some_and(|it| it < room) && self.may_lead_sequence(live, index);

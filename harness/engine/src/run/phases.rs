@@ -1,15 +1,16 @@
 //! Phases of a run and the conditions that end them.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use tribunal_cluster::Command;
 use tribunal_history::{
     ErrorClass, Function, Nanos, NodeId, NodeState, Object, Operation, Outcome, Phase, PhaseSpan,
+    Value,
 };
 
 use super::Run;
+use super::awaited_functions::AwaitedFunctions;
 use super::copy_reads::CopyReads;
-use super::refused_writes::RefusedWrites;
 use super::settling::Settling;
 
 /// Time limit for preparing the clients.
@@ -46,7 +47,7 @@ pub(super) struct Phases {
     /// End of the heal phase. All faults are then healed, unless the time limit for healing has
     /// passed.
     pub(super) healed_at: Option<Nanos>,
-    pub(super) writes: RefusedWrites,
+    pub(super) functions: AwaitedFunctions,
     pub(super) settling: Settling,
     /// `None` until every key has had one final read.
     pub(super) copies: Option<CopyReads>,
@@ -59,6 +60,8 @@ pub(super) struct Phases {
     /// Final reads in progress.
     pub(super) reading: Vec<Operation>,
     pub(super) keys_read: u64,
+    /// For each partition of a log, the nodes that were asked for it, the latest last.
+    turns: BTreeMap<Value, Vec<NodeId>>,
     /// Earliest time of the next read in the phases after the heal.
     probe_at: Nanos,
     /// Time of the second round of limited final reads, until that round is scheduled.
@@ -80,7 +83,7 @@ impl Phases {
             spans: Vec::new(),
             load_began: None,
             healed_at: None,
-            writes: RefusedWrites::default(),
+            functions: AwaitedFunctions::default(),
             settling: Settling::Skipped,
             copies: None,
             recovered: BTreeMap::new(),
@@ -88,6 +91,7 @@ impl Phases {
             unread: VecDeque::new(),
             reading: Vec::new(),
             keys_read: 0,
+            turns: BTreeMap::new(),
             probe_at: Nanos::ZERO,
             second_reads: None,
             deadline: Nanos::MAX,
@@ -311,7 +315,7 @@ impl Run {
             self.phases.healed_at = Some(now);
             return self.finish(now, out);
         }
-        if self.faults.all_done() && self.await_write(now, out) {
+        if self.faults.all_done() && self.await_functions(now, out) {
             return;
         }
         self.phases.enter(now, Phase::Recovery);
@@ -421,13 +425,27 @@ impl Run {
         if self.spares_silent() {
             excluded.extend(self.silent_nodes());
         }
-        while !self.phases.unread.is_empty()
-            && let Some(thread) = self.threads.free(&excluded)
-        {
+        while let Some(thread) = self.next_reader(&excluded) {
             let operation = self.next_final_read();
             self.threads.invoke(now, thread, operation, out);
         }
         self.phases.probe_at = Nanos::MAX;
+    }
+
+    /// Free thread for the next final read. The nodes take turns with each partition of a log,
+    /// because a message is lost only if all of them deny it.
+    fn next_reader(&mut self, excluded: &BTreeSet<NodeId>) -> Option<u32> {
+        let key = self.phases.unread.front()?.key.clone();
+        if self.object != Object::Log || !self.has_foreign_nodes() {
+            return self.threads.free(excluded);
+        }
+        let turns = self.phases.turns.entry(key).or_default();
+        let free = NodeId::all(self.plan.nodes).filter(|node| !excluded.contains(node));
+        let free = free.filter_map(|node| Some((node, self.threads.free_on(node)?)));
+        let (node, thread) = free.min_by_key(|(node, _)| turns.iter().position(|it| it == node))?;
+        turns.retain(|it| *it != node);
+        turns.push(node);
+        Some(thread)
     }
 
     /// Repeats the final read of a set or counter if it began before this add of the load was
@@ -472,7 +490,7 @@ impl Run {
             return deadline;
         }
         let phase = match self.phases.current {
-            Phase::Heal if self.phases.writes.since.is_some() => {
+            Phase::Heal if self.phases.functions.since.is_some() => {
                 self.phases.deadline.min(self.threads.next_due().unwrap_or(Nanos::MAX))
             }
             Phase::SetUp | Phase::Heal => self.phases.deadline,

@@ -60,6 +60,12 @@ impl Run {
         self.faults.has_programs && self.start_nodes
     }
 
+    /// Whether the object is a lock, or one of the user that may be one.
+    pub(super) fn may_hold_locks(&self) -> bool {
+        matches!(self.object, Object::Lock | Object::LeasedLock)
+            || self.fitting().is_some_and(|fitting| fitting.test.own.object)
+    }
+
     /// Begins the wait, if the system has shown a leader.
     pub(super) fn begin_settling(&mut self, now: Nanos) {
         match self.live.as_mut().filter(|it| it.roles.is_sampling() && it.roles.had_leader) {
@@ -103,9 +109,7 @@ impl Run {
     fn renew_clients(&mut self) {
         let Some(live) = self.live.as_ref().filter(|_| self.has_foreign_nodes()) else { return };
         // The end of a session may release a lock, and the history would not show that.
-        let may_hold_locks = matches!(self.object, Object::Lock | Object::LeasedLock)
-            || live.fitting.test.own.object;
-        if !may_hold_locks {
+        if !self.may_hold_locks() {
             self.threads.renew(OldClient::Closes);
         } else if live.roles.failovers > 0 {
             // Not always, because further client programs take time to start.

@@ -10,10 +10,13 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use tribunal_cluster::launching::Loss;
 use tribunal_history::{
-    Check, ExitRecord, FaultProfile, Function, GateKind, History, Nanos, NodeId, Outcome, PhaseSpan,
+    Check, ExitRecord, FaultProfile, Function, GateKind, History, Nanos, NodeId, Operation,
+    Outcome, PhaseSpan,
 };
 
 use super::Run;
+use super::awaited_functions::{Kind, Outcomes};
+pub use client_errors::never_worked;
 use fault_gates::healing_gate;
 use gate::{Gate, GateResult, Remedy, Waiver};
 
@@ -166,6 +169,20 @@ impl Run {
                 gate.remedy = new.remedy;
             }
         }
+        let mut unread = self.phases.unread.iter().chain(&self.phases.reading);
+        if let Some(gate) = summary.gates.iter_mut().find(|it| it.kind() == GateKind::FinalReads)
+            && obstacles.is_empty()
+            && self.counts.ok > 0
+            && let Some(Operation { key, .. }) = unread.next()
+            && history.values().find(key).is_some_and(|key| {
+                let begun = self.faults.entries().iter().filter_map(|it| it.record.begun);
+                never_worked(&history.calls(), key, begun.min().unwrap_or(Nanos::MAX))
+            })
+        {
+            gate.remedy = format!(
+                "key {key} never worked, not even without faults; create it, or lower --option keys"
+            );
+        }
         summary.health.extend(obstacles);
     }
 
@@ -179,9 +196,7 @@ impl Run {
         gates.extend(healing_gate(self.faults.entries()));
         if !is_scripted {
             gates.extend(self.generator.can_probe().then(|| self.recovery_gate()));
-            gates.extend(self.phases.writes.in_vain().map(|count| {
-                self.gate_after_heal(GateKind::Writes, false, format!("none of {count}"), None)
-            }));
+            gates.extend(self.stuck_gates());
             gates.extend(self.roles_gate());
             gates.extend((!self.faults.has_test_commands).then(|| self.final_reads_gate()));
         }
@@ -289,6 +304,27 @@ impl Run {
         let hint = (lacks_roles && !recovered.is_empty())
             .then_some("if only the leader serves, let the client tell roles");
         self.gate_after_heal(GateKind::Recovery, missing.is_empty(), figure, hint)
+    }
+
+    /// Failed gates for the functions that did not work again. Failing writes explain all others.
+    fn stuck_gates(&self) -> Vec<Gate> {
+        let in_vain = || self.phases.functions.in_vain();
+        let gate =
+            |kind, count| self.gate_after_heal(kind, false, format!("none of {count}"), None);
+        let writes = in_vain().filter(|(kind, it)| kind.is_plain_write() && it.is_stuck(*kind));
+        if let count @ 1.. = writes.map(|(_, it)| it.failures).sum::<u64>() {
+            return vec![gate(GateKind::Writes, count)];
+        }
+        let of_kind = |(kind, outcomes): (Kind, &Outcomes)| {
+            let name = outcomes.name(kind);
+            if outcomes.is_stuck(kind) {
+                return gate(GateKind::WorksAgain(name), outcomes.failures);
+            }
+            let kind = GateKind::Other(format!("enough tries of {name} after the last heal"));
+            let remedy = Remedy::Specific("raise --rate or --recovery-limit".into());
+            Gate::new(kind, false, format!("none of {} ok", outcomes.failures), remedy)
+        };
+        in_vain().map(of_kind).collect()
     }
 
     /// Gate that the system must pass within the recovery limit.

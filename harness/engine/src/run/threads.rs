@@ -249,6 +249,10 @@ impl Threads {
         Some((self.all[outstanding.thread as usize].node, is_change(&outstanding.operation)))
     }
 
+    pub(super) fn in_progress(&self) -> impl Iterator<Item = &Operation> {
+        self.outstanding.iter().map(|(_, it)| &it.operation)
+    }
+
     /// Node of each operation in progress.
     pub(super) fn awaited_nodes(&self) -> impl Iterator<Item = NodeId> {
         self.outstanding.iter().map(|(_, it)| self.all[it.thread as usize].node)
@@ -305,11 +309,11 @@ impl Thread {
 }
 
 /// A compare-and-set, a dequeue or a function of the user may turn out to be a read.
-fn is_change(operation: &Operation) -> bool {
+pub(super) fn is_change(operation: &Operation) -> bool {
     use Function::{Add, Append, Delete, Enqueue, FetchAdd, Generate, Push, Put, Send, Txn, Write};
     let writes = |step: &Value| {
         let kind = step.as_array().and_then(|parts| parts.first()?.as_text());
-        matches!(kind, Some("w" | "append" | "send"))
+        matches!(kind, Some("w" | "append" | "insert" | "send"))
     };
     match operation.function {
         Add | Append | Delete | Enqueue | FetchAdd | Generate | Push | Put | Send | Write => true,

@@ -9,6 +9,8 @@ use crate::{
 };
 
 const INSTALLED: &str = " faults installed";
+const NOTICED: &str = " outlasts times.notice";
+const WORKS_AGAIN: &str = " ok after the last heal";
 const ASSERTION: &str = "assertion ";
 const OPTION: &str = "option ";
 const THRESHOLD: &str = "threshold: ";
@@ -63,6 +65,10 @@ impl GateKind {
             GateKind::Installed(fault.to_owned())
         } else if let Some(message) = name.strip_prefix(ASSERTION) {
             GateKind::Assertion(message.to_owned())
+        } else if let Some(fault) = name.strip_suffix(NOTICED) {
+            GateKind::Noticed(fault.to_owned())
+        } else if let Some(operation) = name.strip_suffix(WORKS_AGAIN) {
+            GateKind::WorksAgain(operation.to_owned())
         } else {
             GateKind::Other(name.to_owned())
         }
@@ -101,6 +107,8 @@ impl GateKind {
             GateKind::Remark => ["remark", ""],
             GateKind::ProcessorUse => ["real processor time", ""],
             GateKind::CrashPlaces => ["places of crashes", ""],
+            GateKind::WorksAgain(operation) => [operation, WORKS_AGAIN],
+            GateKind::Noticed(fault) => [fault, NOTICED],
             GateKind::Assertion(message) => [ASSERTION, message],
             GateKind::Threshold(limit) => [THRESHOLD, limit],
             GateKind::Other(name) => [name, ""],
@@ -225,8 +233,8 @@ mod tests {
 
     #[test]
     fn a_stored_gate_keeps_its_kind() {
-        let named =
-            [GateKind::Installed, GateKind::OperationsUnder, GateKind::Threshold, GateKind::Other];
+        use GateKind::{Installed, Noticed, OperationsUnder, Other, Threshold, WorksAgain};
+        let named = [Installed, OperationsUnder, Noticed, WorksAgain, Threshold, Other];
         for kind in GateKind::FIXED.into_iter().chain(named.map(|kind| kind("kill".into()))) {
             assert_eq!(kind.check(true, "", "").kind(), kind);
         }

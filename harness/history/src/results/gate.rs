@@ -75,6 +75,10 @@ pub enum GateKind {
     ProcessorUse,
     /// Functions in which kills and power cuts met the native programs of a virtual run.
     CrashPlaces,
+    /// An operation of this kind, which is no plain write, succeeded after the last heal.
+    WorksAgain(String),
+    /// A fault of this name lasted longer than the system needs to notice it.
+    Noticed(String),
 }
 
 impl GateKind {
@@ -101,8 +105,8 @@ impl GateKind {
 
     /// Whether one run can pass the gate for its whole batch.
     pub const fn is_shared(&self) -> bool {
-        use GateKind::{Failover, Installed, OperationsUnder, Successes};
-        matches!(self, Successes | Installed(_) | OperationsUnder(_) | Failover)
+        use GateKind::{Failover, Installed, Noticed, OperationsUnder, Successes};
+        matches!(self, Successes | Installed(_) | OperationsUnder(_) | Noticed(_) | Failover)
     }
 
     /// Whether the gate fails only if every violation may have another cause than the system.
@@ -113,10 +117,8 @@ impl GateKind {
 
     /// Whether the system must pass the gate within the recovery limit.
     pub const fn is_of_recovery(&self) -> bool {
-        matches!(
-            self,
-            GateKind::Recovery | GateKind::Writes | GateKind::RolesAgree | GateKind::FinalReads
-        )
+        use GateKind::{FinalReads, Recovery, RolesAgree, WorksAgain, Writes};
+        matches!(self, Recovery | Writes | WorksAgain(_) | RolesAgree | FinalReads)
     }
 }
 

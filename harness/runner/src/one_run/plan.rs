@@ -186,6 +186,7 @@ pub(crate) fn prepare_from(
     };
     prepared.check_pods()?;
     prepared.chosen_promise()?;
+    prepared.refuse_unjudged_removals()?;
     add_faults(&mut sources, &mut prepared)?;
     prepared.check_triggers()?;
     world_timing::add(&sources, &mut prepared)?;

@@ -19,7 +19,9 @@ use std::sync::Arc;
 use tribunal_checkers::{Checker, OwnLinearizable, OwnModel, find_checker};
 use tribunal_history::{Function, Object, Operation, OwnParts, Promise, UserMix};
 use tribunal_systems::WorkloadPrograms;
-use tribunal_workloads::{Generator, GeneratorOptions, MixError, WORKLOADS, Workload};
+use tribunal_workloads::{
+    Generator, GeneratorOptions, MixError, WORKLOADS, Workload, has_function,
+};
 
 use crate::failure::{Failure, usage};
 use crate::one_run::system::SystemUnderTest;
@@ -153,9 +155,7 @@ impl OwnWorkload {
         let Workload { name, object, functions, .. } = self.info;
         if self.judges.parts.object {
             self.check_own_object(system)?;
-        } else if functions.is_empty()
-            || functions.iter().any(|it| !object.functions().contains(it))
-        {
+        } else if functions.is_empty() || functions.iter().any(|it| !has_function(object, *it)) {
             let known: Vec<_> = object.functions().iter().map(ToString::to_string).collect();
             let message = format!("workload '{name}' must list functions of the object '{object}'");
             return Err(usage(message, format!("choose from: {}", known.join(", "))));

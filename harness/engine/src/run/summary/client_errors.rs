@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::{EventKind, Function, History};
+use tribunal_history::{Call, EventKind, Function, History, Nanos, ValueId};
 
 /// Number of errors of one function from which its lack of success is not taken for chance.
 const ERRORS_MIN: u64 = 10;
@@ -32,4 +32,13 @@ pub(super) fn advice(history: &History, function: Option<Function>) -> Option<St
     (function.is_none() || all >= ERRORS_MIN).then(|| {
         format!("remove the cause of the clients' commonest error{of} ({count} of {all}): “{text}”")
     })
+}
+
+/// Whether no operation on this key has succeeded, and one had failed before the first fault. That
+/// is a mistake of the set-up, and no effect of a fault.
+#[doc(hidden)]
+pub fn never_worked(calls: &[Call], key: ValueId, first_fault: Nanos) -> bool {
+    let mut of_key = calls.iter().filter(|call| call.key == key);
+    of_key.clone().all(|call| call.result().is_none())
+        && of_key.any(|call| call.completed_at.is_some_and(|ended| ended < first_fault))
 }

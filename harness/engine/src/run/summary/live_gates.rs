@@ -99,7 +99,21 @@ impl Run {
             gates[0].figure.push_str("; none met a node with state");
             gates[0].remedy = live.longer_faults();
         }
+        gates.extend(self.notice_gate(live, family).filter(|_| wanted == family.as_str()));
         gates
+    }
+
+    /// Gate: a drawn fault of this family lasted longer than the system says that it needs to
+    /// notice one. `None` unless such a fault had an effect.
+    fn notice_gate(&self, live: &Live, family: FaultFamily) -> Option<Gate> {
+        let notice = live.time_to_notice(family)?;
+        let drawn = self.faults.entries().iter().zip(&live.fitting.nemeses);
+        let fitted = drawn.filter(|(_, nemesis)| nemesis.has_fitted_length()).map(|it| it.0);
+        let met = fitted.filter(|it| it.name() == family.as_str() && it.record.is_effective());
+        let longest = met.map(FaultEntry::lasted).max()?;
+        let figure = format!("the longest lasted {longest}, and the system needs {notice}");
+        let kind = GateKind::Noticed(family.as_str().into());
+        Some(Gate::new(kind, longest > notice, figure, live.longer_faults()))
     }
 
     fn judge_operations(&self, live: &Live, met: u64, gate: &mut Gate) {

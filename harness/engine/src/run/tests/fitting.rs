@@ -298,3 +298,18 @@ fn power_cuts_meet_every_group() {
         assert!(NodeId::all(3).all(|node| struck.iter().any(|it| it.nodes.contains(&node))));
     }
 }
+
+#[test]
+fn a_fault_of_each_family_outlasts_the_stated_time_to_notice() {
+    let with_notice = |limit| {
+        let (plan, mut fitting) = drawn("partition,kill", 1, limit);
+        fitting.times.notice = Some(secs(20));
+        run(Model { failover: Some(secs(1)), ..slow() }, (plan, fitting))
+    };
+    let ended = with_notice(None);
+    assert_eq!(ended.failed(), NONE);
+    assert_eq!(ended.lengths().filter(|it| *it >= secs(30)).count(), 2, "{ended:#?}");
+    let short = with_notice(Some(20));
+    assert!(short.failed().contains(&"kill outlasts times.notice"), "{short:#?}");
+    assert!(short.failed.iter().all(|it| it.remedy.starts_with("leave --time-limit out")));
+}

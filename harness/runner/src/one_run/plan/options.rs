@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::Setting;
+use tribunal_history::{Seed, Setting};
 use tribunal_nodes::NodeOption;
 use tribunal_systems::{Foreign, SYSTEMS, System};
-use tribunal_workloads::GeneratorOptions;
+use tribunal_workloads::{GeneratorOptions, OptionError};
 
 use super::SettingSources;
 use super::consistency_model::OPTION as LEVEL;
@@ -27,6 +27,13 @@ pub(super) fn options(
 ) -> Result<Options, Failure> {
     let mut options = sources.stored().map(|plan| plan.options.clone()).unwrap_or_default();
     let mut origins = BTreeMap::new();
+    // A stored plan has these already, or its run was made without them.
+    if sources.stored().is_none() {
+        for (name, value) in workload_defaults(system).filter(is_valid) {
+            origins.insert(name.to_owned(), "default");
+            options.insert(name.to_owned(), value.to_owned());
+        }
+    }
     for (name, value) in sources.drawn.iter().flat_map(|drawn| drawn.options()) {
         origins.insert(name.to_owned(), "seed");
         options.insert(name.to_owned(), value.to_owned());
@@ -66,6 +73,27 @@ pub(super) fn options(
     require_timeouts(&options)?;
     require_cluster(&options, cluster)?;
     Ok(options)
+}
+
+/// Options of workloads to which the system's folder gives a default.
+fn workload_defaults(system: &dyn SystemUnderTest) -> impl Iterator<Item = &(String, String)> {
+    let own = system.programs().map(Foreign::options).unwrap_or_default();
+    own.iter().filter(|(name, _)| GeneratorOptions::NAMES.contains(&name.as_str()))
+}
+
+fn refusal((name, value): &(String, String)) -> Option<OptionError> {
+    GeneratorOptions::read(Seed(0), 1, &[(name.clone(), value.clone())].into()).err()
+}
+
+fn is_valid(option: &&(String, String)) -> bool {
+    refusal(option).is_none()
+}
+
+/// Remarks on the defaults that no workload accepts. Such an option has a meaning of its own for
+/// the folder's programs.
+pub(super) fn ignored_defaults(system: &dyn SystemUnderTest) -> impl Iterator<Item = String> {
+    let errors = workload_defaults(system).filter_map(refusal);
+    errors.map(|error| format!("the workload ignores a default under [options]: {error}"))
 }
 
 /// Refuses a value that the option does not accept.

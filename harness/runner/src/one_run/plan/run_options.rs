@@ -18,9 +18,15 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
     // A lost write looks like a stale read unless the load lets the final reads prove it.
     load.proves_losses |= matches!(prepared.workload.object, Object::Register | Object::Map)
         && prepared.knows_stale_reads;
-    options.has_one_key = load.has_one_key;
     // The generators for Maelstrom programs have their own way to wait.
     let has_servers = prepared.system.programs().is_some_and(|it| it.messages().is_none());
+    let is_watched = has_servers && prepared.timetable.is_none();
+    let keeps_keys = plan.mix.as_ref().is_some_and(|mix| mix.operations == 0)
+        || prepared.own_workload().is_some()
+        || load.has_one_key && options.keys == Some(1);
+    // The run then reads every key on every node, instead of one until the nodes agree.
+    let spreads = is_watched && !keeps_keys && load.awaits_changes;
+    options.has_one_key = load.has_one_key && !(spreads && options.keys.is_some());
     let is_log = prepared.workload.object == Object::Log;
     options.has_stale_polls = load.has_stale_polls || is_log && load.proves_losses && has_servers;
     let mut generator = match prepared.own_workload() {
@@ -36,14 +42,7 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
     if prepared.system.programs().is_some() {
         generator.expect_waiting();
     }
-    if (load.proves_losses && !is_log || load.awaits_changes)
-        && has_servers
-        && prepared.timetable.is_none()
-    {
-        let keeps_keys = !load.proves_losses
-            || load.has_one_key
-            || plan.mix.as_ref().is_some_and(|mix| mix.operations == 0)
-            || prepared.own_workload().is_some();
+    if (load.proves_losses && !is_log || load.awaits_changes) && is_watched {
         let awaited = LastWrites::new(generator);
         generator =
             Box::new(if keeps_keys { awaited } else { awaited.with_single_keys(plan.time_limit) });
@@ -55,7 +54,7 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
     RunOptions {
         plan: plan.clone(),
         object: prepared.workload.object,
-        must_agree: must_agree(prepared, load),
+        must_agree: !spreads && must_agree(prepared, load),
         generator,
         start_nodes,
         set_up: match prepared.system.programs() {

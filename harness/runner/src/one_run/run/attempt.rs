@@ -10,12 +10,12 @@ use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
 use tribunal_engine::{Evidence, Progress, RunFolder, RunOutput, Stall, StoreError, drive_fitted};
 use tribunal_history::{
-    Finding, GateKind, Plan, PlanFile, Record, RunResult, RunState, Status, StoredTrace, TestFile,
-    Trial, View,
+    Finding, GateKind, Object, Plan, PlanFile, Record, RunResult, RunState, Status, StoredTrace,
+    TestFile, Trial, View,
 };
 use tribunal_reports::accepted_junit;
 
-use super::recovery::{Patience, no_recovery};
+use super::recovery::{Patience, no_recovery, overdue_messages};
 use super::{FinishedRun, live_cluster, memory, post_run, trial};
 use crate::failure::Failure;
 use crate::observer::interrupts::InterruptCounter;
@@ -205,7 +205,12 @@ pub(super) fn judge_live(
     }
     output.health.extend(super::assertions::unreported(&prepared.claim(), folder));
     advise_cluster_that_cuts(prepared, &mut output);
-    let mut unrecovered = no_recovery(&output, patience.limit(&prepared.plan));
+    let limit = patience.limit(&prepared.plan);
+    if patience == Patience::Extended && prepared.workload.object == Object::Log {
+        let lost = overdue_messages(&output, limit);
+        output.findings.extend(lost);
+    }
+    let mut unrecovered = no_recovery(&output, limit);
     output.findings.extend(unrecovered.take_if(|_| patience == Patience::Extended));
     let (trial, record) = post_run::conclude(begun, folder, prepared, output, stall, interrupts);
     (trial, record, unrecovered)

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use tribunal_engine::{Incident, RunOutput};
+use tribunal_checkers::accounting::Log;
+use tribunal_engine::{Incident, RunOutput, never_worked};
 use tribunal_history::anomalies::PROGRESS;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
@@ -59,13 +60,15 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
         }
     } else if failed(GateKind::Writes).is_some() {
         (String::new(), "no write ended ok".to_owned())
+    } else if let Some(name) = stuck_function(&summary.gates) {
+        (name.clone(), format!("no {name} ended ok"))
     } else if failed(GateKind::FinalReads).is_some() && have_all_crashed(output) {
         have_crashed = true;
         (String::new(), "no node was left for the final reads".to_owned())
     } else {
         // Roles alone prove nothing, because the number of leaders may vary by design.
         failed(GateKind::FinalReads)?;
-        let read = unanswered_read(&calls, healed, healed + Nanos(limit.0 / 2))?;
+        let read = unanswered_read(&calls, (first_fault, healed), healed + Nanos(limit.0 / 2))?;
         let key = format!("key {}", record.history.values().show(read.key));
         (key.clone(), format!("no read of {key} ended ok"))
     };
@@ -89,6 +92,25 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
         witness: None,
         cost: Cost::default(),
     })
+}
+
+/// Words for the first kind of operation, other than plain writes, that did not work again.
+pub(super) fn stuck_function(gates: &[Check]) -> Option<String> {
+    gates.iter().filter(|it| it.has_failed()).find_map(|gate| match gate.kind() {
+        GateKind::WorksAgain(name) => Some(name),
+        _ => None,
+    })
+}
+
+/// Loss of messages or commits that no node served in the second half of `limit`, although all
+/// nodes were back.
+pub(super) fn overdue_messages(output: &RunOutput, limit: Nanos) -> Option<Finding> {
+    let RunOutput { summary, record, .. } = output;
+    let healed = summary.phases.iter().find(|span| span.phase == Phase::Recovery)?.began;
+    let failed = |kind| summary.gates.iter().any(|it| it.has_failed() && it.kind() == kind);
+    let has_waited = failed(GateKind::FinalReads) && !failed(GateKind::Recovery);
+    let is_proof = has_waited && !failed(GateKind::Healed) && had_its_chance(output);
+    is_proof.then(|| Log::overdue(record, healed + Nanos(limit.0 / 2)))?
 }
 
 /// Whether the run waited to the end, and left nothing in the way of a recovery.
@@ -193,16 +215,22 @@ fn silent_command(calls: &[Call], healed: Nanos, least: Nanos) -> Option<&Call> 
 
 /// A read of a key that was tried both before and after `halfway`, and never answered since the
 /// heal. Reads that were only too many for the limit are no such reads.
-fn unanswered_read(calls: &[Call], healed: Nanos, halfway: Nanos) -> Option<&Call> {
+fn unanswered_read(
+    calls: &[Call],
+    (first_fault, healed): (Nanos, Nanos),
+    halfway: Nanos,
+) -> Option<&Call> {
     let mut by_key: BTreeMap<_, Vec<&Call>> = BTreeMap::new();
     for call in calls.iter().filter(|call| call.invoked_at >= healed) {
         by_key.entry(call.key).or_default().push(call);
     }
     by_key.into_values().find_map(|reads| {
         let (first, last) = (*reads.first()?, reads.last()?);
-        // A function that never worked says nothing about the faults.
-        let has_worked =
-            || calls.iter().any(|it| it.function == first.function && it.result().is_some());
+        // A function or a key that never worked says nothing about the faults.
+        let has_worked = || {
+            calls.iter().any(|it| it.function == first.function && it.result().is_some())
+                && !never_worked(calls, first.key, first_fault)
+        };
         let is_unanswered = reads.iter().all(|read| read.result().is_none());
         (first.invoked_at < halfway && last.invoked_at >= halfway && is_unanswered && has_worked())
             .then_some(first)

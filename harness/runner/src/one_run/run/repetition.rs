@@ -331,8 +331,11 @@ fn time_without_service(done: &FinishedRun) -> Nanos {
     for call in calls.iter().filter(|call| call.result().is_some()) {
         first_answers.entry(call.node).or_insert(call.completed_at);
     }
+    let has_service = !first_answers.is_empty();
     calls.retain(|call| call.result().is_none() && first_answers.contains_key(&call.node));
     let ends = calls.iter().map(|call| call.completed_at).chain(first_answers.into_values());
+    // The heal lasts until every function works again, even if none fails meanwhile.
+    let ends = ends.chain([heal.and_then(|span| span.ended)].into_iter().filter(|_| has_service));
     // A run in which the claim allows that some node stays silent has waited in full.
     let is_excused = done.trial.expected.iter().any(|it| it.finding.checker == RECOVERY);
     match ends.flatten().max() {

@@ -4,7 +4,7 @@ use std::cell::{OnceCell, RefCell};
 
 use tribunal_history::{Function, Nanos, NodeId, Object, Operation, Outcome, Value};
 use tribunal_systems::{OwnProgram, RunningProgram};
-use tribunal_workloads::{Generator, GeneratorOptions};
+use tribunal_workloads::{Generator, GeneratorOptions, has_function};
 
 use super::json_form::{JsonForm, list};
 
@@ -78,7 +78,7 @@ impl GeneratorProgram {
 
     fn function(&self, name: &Value) -> Result<Function, String> {
         let function = Function::try_named(name.as_text().ok_or("a function must be a text")?)?;
-        match self.object.filter(|object| !object.functions().contains(&function)) {
+        match self.object.filter(|object| !has_function(*object, function)) {
             Some(object) => Err(format!("the object '{object}' has no function '{function}'")),
             None => Ok(function),
         }

@@ -4,6 +4,7 @@ use tribunal_history::{Call, Finding, GateKind, NodeId, Phase};
 
 use super::JudgedRun;
 use crate::one_run::identity::ALL_NODES;
+use crate::one_run::run::recovery::stuck_function;
 
 /// Other nodes serve, or there are no others.
 pub(super) const SOME_NODES: &str = "some nodes";
@@ -25,7 +26,9 @@ pub(super) fn place(run: &JudgedRun<'_>, finding: &Finding) -> String {
         trial.gates.iter().any(|it| it.has_failed() && it.kind() == GateKind::Writes);
     match silent[..] {
         [] if lacks_writes => WRITES,
-        [] if record.test().own.commands => &finding.subject,
+        [] if record.test().own.commands || stuck_function(&trial.gates).is_some() => {
+            &finding.subject
+        }
         [] => READS,
         _ if silent.iter().all(|node| only_refuses_reads(&calls, *node)) => READS,
         _ if has_service || trial.plan.nodes == 1 => SOME_NODES,

@@ -1,0 +1,100 @@
+//! Functions that must work again after the last heal.
+
+use tribunal_cluster::{Command, DriverEvent, Entry};
+use tribunal_history::{ErrorClass, Function, GateKind, Nanos, Operation, Outcome, Plan, Value};
+use tribunal_workloads::{GeneratorOptions, find};
+
+use super::scripted_cluster::{drive_timed, silent};
+use crate::example_run::{options, plan};
+use crate::{Fitting, Run, RunOptions};
+
+/// Outcome of an operation at this time after the heal; `None` if it works.
+type Defect = fn(&Operation, Nanos) -> Option<Outcome>;
+
+const REFUSED: Outcome = Outcome::Fail(ErrorClass::Rejected);
+
+/// Functions that fail their gates, and the number of operations since the load, of a run whose
+/// only fault lasts to the end of the load.
+fn run(workload: &str, defect: Defect) -> (Vec<String>, usize) {
+    let (workload, time_limit) = (find(workload).unwrap(), Nanos::from_secs(10));
+    let mut plan = Plan { time_limit, recovery_limit: Nanos::from_secs(5), ..plan("pause") };
+    plan.schedule.faults.truncate(1);
+    plan.schedule.faults[0].lasts = None;
+    let generator = (workload.generator)(&GeneratorOptions::new(plan.seed, plan.concurrency));
+    let options = RunOptions { object: workload.object, generator, ..options(plan) };
+    let (mut healed, mut later) = (None, 0);
+    let mut cluster = |now: Nanos, command: &Command| {
+        healed = healed.or(matches!(command, Command::Heal { .. }).then_some(now));
+        later += usize::from(
+            healed.is_some() && matches!(command, Command::Record(Entry::Invoke { .. })),
+        );
+        let Command::Invoke { id, operation, .. } = command else { return silent(command) };
+        let message = Value::List([Value::pair(Value::Int(0), Value::Int(1))].into());
+        let answer = match operation.function.as_str() {
+            "poll" if operation.key.is_nil() => {
+                Value::List([Value::pair(Value::Int(0), message)].into())
+            }
+            "committed" => Value::List([Value::pair(Value::Int(0), Value::Int(0))].into()),
+            _ => operation.value.clone(),
+        };
+        let outcome =
+            healed.and_then(|at| defect(operation, now - at)).unwrap_or(Outcome::Ok(answer));
+        Some((Nanos::from_millis(2), DriverEvent::Completed { id: *id, outcome }))
+    };
+    let (run, ..) = drive_timed(Run::new(options).fitted(Fitting::default()), &mut cluster, None);
+    let gates = run.summary().gates.into_iter();
+    let failed = gates.filter(|it| {
+        it.has_failed()
+            && it.name.ends_with("after the last heal")
+            && it.kind() != GateKind::Recovery
+    });
+    (failed.map(|it| it.name.replace(" ok after the last heal", "")).collect(), later)
+}
+
+fn writes(operation: &Operation) -> bool {
+    operation.value.to_string().contains("append")
+}
+
+#[test]
+fn a_function_that_never_works_again_fails_its_gate() {
+    let cases: [(&str, Defect, &str); 6] = [
+        ("register", |it, _| (it.function == Function::Write).then_some(REFUSED), "a write"),
+        (
+            "register",
+            |it, _| (it.function == Function::Cas).then_some(Outcome::Info(ErrorClass::Timeout)),
+            "cas",
+        ),
+        ("list-append", |it, _| writes(it).then_some(REFUSED), "writing txn"),
+        ("bank", |it, _| (it.function == Function::Transfer).then_some(REFUSED), "transfer"),
+        (
+            "broker",
+            |it, _| (it.function == Function::Poll).then_some(Outcome::Ok(Value::Nil)),
+            "poll with messages",
+        ),
+        ("broker", |it, _| it.key.is_nil().then_some(REFUSED), "subscribe"),
+    ];
+    for (workload, defect, expected) in cases {
+        assert_eq!(run(workload, defect).0, [expected]);
+    }
+}
+
+#[test]
+fn a_function_may_be_late_or_refused_by_design() {
+    let cases: [(&str, Defect); 3] = [
+        ("list-append", |it, since| (writes(it) && since < Nanos::from_secs(4)).then_some(REFUSED)),
+        ("register", |it, _| (it.function == Function::Cas).then_some(REFUSED)),
+        ("lock", |it, _| {
+            let is_of_load = it.function == Function::Acquire && it.key != Value::Int(-1);
+            is_of_load.then_some(Outcome::Info(ErrorClass::Timeout))
+        }),
+    ];
+    for (workload, defect) in cases {
+        assert_eq!(run(workload, defect).0, [""; 0], "{workload}");
+    }
+}
+
+#[test]
+fn a_healthy_system_gets_few_further_operations() {
+    let (failed, later) = run("bank", |_, _| None);
+    assert!(failed.is_empty() && later < 30, "{failed:?} {later}");
+}
