@@ -145,8 +145,10 @@ def occasional_defects(workload: str) -> list[ObjectCell]:
 
 def partial_defects(workload: str) -> list[ObjectCell]:
     """Defects that the final reads alone do not show."""
-    # A lock may refuse forever, because its holder may have crashed.
-    defects = [] if workload == "lock" else [Planted.REFUSED_CHANGES]
+    # A lock may refuse forever, a proposal that loses is answered without a change, and a run with
+    # one key adds no write after its load.
+    awaits_changes = workload not in ("lock", "consensus", *CONVERGENT)
+    defects = [Planted.REFUSED_CHANGES] if awaits_changes else []
     defects += [Planted.FORGOTTEN_COMMITS] if workload == "broker" else []
     return [ObjectCell(defect, workload, Use.RUN) for defect in defects]
 

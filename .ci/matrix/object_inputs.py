@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 from inputs import LOG
-from object_cells import CONVERGENT, Cluster, ObjectCell, Use
+from object_cells import CONVERGENT, Cluster, ObjectCell, Planted, Use
 from objects import OBJECTS, Bank, Tables
 
 HERE = Path(__file__).resolve().parent
@@ -72,6 +72,8 @@ def arguments(cell: ObjectCell, use: Use, folder: Path, seed: int) -> list[str]:
     settings |= {"time-limit": LOAD_OF_MANY_RUNS if use in RUNS else LOAD}
     # Until a counter has had time to converge, a missing add may only be late.
     recovery_limit = "15s" if cell.workload in ("pn-counter", "g-counter") else "1s"
+    # Only many refusals rule out chance.
+    recovery_limit = "5s" if cell.defect is Planted.REFUSED_CHANGES else recovery_limit
     settings |= {"recovery-limit": recovery_limit, "operation-timeout": "2s"}
     options = {"keys": str(KEYS)}
     if cell.workload == "rw-register":

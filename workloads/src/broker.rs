@@ -34,8 +34,6 @@ struct Member {
 #[derive(Clone, Debug)]
 enum Stage {
     Subscribing,
-    /// It could not subscribe. A poll outside the group shows whether anything else works.
-    Probing,
     Drawing,
     /// A commit would erase the evidence if the broker has forgotten the last one. So it first
     /// lists the offsets, and leaves out the partitions that lack their commit.
@@ -111,12 +109,10 @@ impl GroupMembers {
 impl Generator for GroupMembers {
     fn next(&mut self, thread: u32, _node: NodeId) -> Option<Operation> {
         self.failed_lists = 0;
-        let probe = self.probe();
         let Member { random, stage } = self.members.get_mut(thread as usize)?;
         let partitions = list((0..self.partitions as i64).map(Value::Int));
         match stage {
             Stage::Subscribing => return Some(of_group("subscribe", partitions)),
-            Stage::Probing => return Some(probe),
             Stage::Listing(_) => return Some(of_group("committed", partitions)),
             Stage::Committing(offsets) => {
                 self.commits.begin(thread);
@@ -162,8 +158,6 @@ impl Generator for GroupMembers {
         }
         let Some(Member { stage, .. }) = self.members.get_mut(thread as usize) else { return };
         *stage = match (std::mem::replace(stage, Stage::Drawing), outcome) {
-            (Stage::Probing, _) => Stage::Subscribing,
-            (_, Outcome::Info(_) | Outcome::Fail(_)) if function == "subscribe" => Stage::Probing,
             // The client may go on with a new connection.
             (_, Outcome::Info(_) | Outcome::Fail(_)) => Stage::Subscribing,
             (Stage::Listing(mut offsets), Outcome::Ok(listed)) => {

@@ -51,10 +51,10 @@ fn long_test_lost_messages_and_repeated_ids_and_stale_reads_are_found() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn slow_test_a_log_that_hides_its_last_messages_is_not_valid() {
+fn slow_test_a_log_that_hides_its_last_messages_is_invalid() {
     if has_program("python3") {
         let flags = ["--nemesis", "none", "--recovery-limit", "2s"];
-        run(&Tribunal::new(), "hide", "kafka", &flags).exits(2).prints("final read of every key ✗");
+        run(&Tribunal::new(), "hide", "kafka", &flags).exits(1).prints("lost write");
     }
 }
 

@@ -98,6 +98,8 @@ pub(super) struct AwaitedFunctions {
     answered: Option<Nanos>,
     /// Beginning of the wait; `None` unless it has begun.
     pub(super) since: Option<Nanos>,
+    /// Thread that sends a probe during the wait. The generator knows nothing of that operation.
+    pub(super) probing: Option<u32>,
     /// Kinds that still failed when the wait had lasted for the whole recovery limit.
     given_up: Vec<Kind>,
 }
@@ -176,13 +178,28 @@ impl Run {
         let failing = awaited.iter().filter(|it| has_failed(it.1)).map(|it| *it.0).collect();
         let limit = self.plan.recovery_limit;
         let time = if has_service { limit } else { limit.min(SILENCE_MAX) };
-        self.phases.deadline = *self.phases.functions.since.get_or_insert(now) + time;
+        let since = *self.phases.functions.since.get_or_insert(now);
+        self.phases.deadline = since + time;
         let waits = now < self.phases.deadline;
         if waits {
+            if !has_service && now >= since + Nanos(time.0 / 2) {
+                self.probe_once(now, out);
+            }
             self.invoke_due(now, out);
         } else if has_service {
             self.phases.functions.given_up = failing;
         }
         waits
+    }
+
+    /// Tries whether anything works, because the load may consist of the stuck function alone.
+    fn probe_once(&mut self, now: Nanos, out: &mut Vec<Command>) {
+        if self.phases.functions.probing.is_none()
+            && self.generator.can_probe()
+            && let Some(&thread) = self.threads.due(now).first()
+        {
+            self.phases.functions.probing = Some(thread);
+            self.threads.invoke(now, thread, self.probe.clone(), out);
+        }
     }
 }

@@ -209,9 +209,9 @@ fn slow_test_a_live_log_with_late_and_short_polls_is_valid() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn slow_test_a_live_log_whose_first_messages_are_late_is_unknown() {
+fn slow_test_a_live_log_that_serves_nothing_in_time_has_lost_it() {
     if has_program("python3") {
-        run("late", "1s").exits(2).prints("late or lost");
+        run("late", "1s").exits(1).prints("no node serves it after the recovery");
     }
 }
 

@@ -6,6 +6,7 @@ use tribunal_workloads::{GeneratorOptions, find};
 
 use super::scripted_cluster::{drive_timed, silent};
 use crate::example_run::{options, plan};
+use crate::run::threads::is_change;
 use crate::{Fitting, Run, RunOptions};
 
 /// Outcome of an operation at this time after the heal; `None` if it works.
@@ -51,20 +52,18 @@ fn run(workload: &str, defect: Defect) -> (Vec<String>, usize) {
     (failed.map(|it| it.name.replace(" ok after the last heal", "")).collect(), later)
 }
 
-fn writes(operation: &Operation) -> bool {
-    operation.value.to_string().contains("append")
-}
-
 #[test]
 fn a_function_that_never_works_again_fails_its_gate() {
-    let cases: [(&str, Defect, &str); 6] = [
+    let cases: [(&str, Defect, &str); 7] = [
         ("register", |it, _| (it.function == Function::Write).then_some(REFUSED), "a write"),
         (
             "register",
             |it, _| (it.function == Function::Cas).then_some(Outcome::Info(ErrorClass::Timeout)),
             "cas",
         ),
-        ("list-append", |it, _| writes(it).then_some(REFUSED), "writing txn"),
+        ("list-append", |it, _| is_change(it).then_some(REFUSED), "writing txn"),
+        // Its load has no other operation.
+        ("write-skew", |it, _| is_change(it).then_some(REFUSED), "writing txn"),
         ("bank", |it, _| (it.function == Function::Transfer).then_some(REFUSED), "transfer"),
         (
             "broker",
@@ -81,7 +80,9 @@ fn a_function_that_never_works_again_fails_its_gate() {
 #[test]
 fn a_function_may_be_late_or_refused_by_design() {
     let cases: [(&str, Defect); 3] = [
-        ("list-append", |it, since| (writes(it) && since < Nanos::from_secs(4)).then_some(REFUSED)),
+        ("list-append", |it, since| {
+            (is_change(it) && since < Nanos::from_secs(4)).then_some(REFUSED)
+        }),
         ("register", |it, _| (it.function == Function::Cas).then_some(REFUSED)),
         ("lock", |it, _| {
             let is_of_load = it.function == Function::Acquire && it.key != Value::Int(-1);
