@@ -51,7 +51,7 @@ impl Kind {
     }
 }
 
-/// Outcomes of a kind that has succeeded.
+/// Successes and failures of one kind of operation, counted from its first success.
 #[derive(Default)]
 pub(super) struct Outcomes {
     successes: u64,
@@ -88,7 +88,7 @@ impl Outcomes {
     }
 }
 
-/// Outcomes of the load, by kind.
+/// State by which the run decides which functions it must still try after the last heal.
 #[derive(Default)]
 pub(super) struct AwaitedFunctions {
     kinds: BTreeMap<Kind, Outcomes>,
