@@ -6,12 +6,12 @@ Every system, project, campaign and schedule file must pass, and fail with a mis
 import json
 import subprocess
 import sys
+import tomllib
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import tomli
 from jsonschema import Draft7Validator  # type: ignore[import-untyped]
 
 # Each kind of file, with a key that only it has at the top.
@@ -31,7 +31,7 @@ def documents() -> Iterator[tuple[str, Any]]:
     patterns = ["*.toml", "*schedule*.json", "systems/*.json", ":!*Cargo.toml", ":!*manifest.toml"]
     for name in subprocess.check_output(["git", "ls-files", *patterns], text=True).splitlines():
         text = Path(name).read_text(encoding="utf-8-sig")
-        yield name, tomli.loads(text) if name.endswith(".toml") else json.loads(text)
+        yield name, tomllib.loads(text) if name.endswith(".toml") else json.loads(text)
 
 
 def misspell(value: Any, path: tuple[str, ...]) -> Iterator[tuple[str, ...]]:

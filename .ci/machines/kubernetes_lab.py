@@ -123,7 +123,7 @@ class Call:
         with (folder / "output").open("w") as out:
             self.process = subprocess.Popen(words, cwd=folder, env=env, stdout=out, stderr=out)
 
-    def exits(self, code: int, *texts: str) -> "Call":
+    def exits(self, code: int, *texts: str) -> Call:
         status, output = self.process.wait(600), (self.folder / "output").read_text()
         words = " ".join(output.split())
         is_expected = status == code and all(text in words for text in texts)

@@ -28,7 +28,7 @@ ETCD = "--system ./systems/etcd --rate 50"
 HOSTS = [f"n{number}" for number in range(1, 26)]
 HEAL_SECONDS = 20
 HARNESS, ENVIRONMENT = 3, 69
-STARTED: list["Call"] = []
+STARTED: list[Call] = []
 
 
 def rig(action: str, *words: str) -> str:
@@ -64,7 +64,7 @@ class Call:
     def output(self) -> str:
         return (self.store / "output").read_text()
 
-    def ends(self, code: int, *texts: str) -> "Call":
+    def ends(self, code: int, *texts: str) -> Call:
         found, output = self.process.wait(600), self.output()
         is_expected = found == code and all(text in output for text in texts)
         assert is_expected, f"{self.line}: expected {code} and {texts}, got {found}:\n{output}"

@@ -106,7 +106,7 @@ class Cell:
         return self.command not in CHECKS.values()
 
     @property
-    def check(self) -> "Cell | None":
+    def check(self) -> Cell | None:
         """The cell that checks this cell's stored run."""
         # That crash leaves no history to check.
         if self.command not in CHECKS or self.defect is Defect.CRASH_AT_START:

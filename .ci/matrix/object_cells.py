@@ -103,7 +103,7 @@ class ObjectCell:
         return 3 if self.beside is Planted.CRASH else 2
 
     @property
-    def preparation(self) -> "ObjectCell":
+    def preparation(self) -> ObjectCell:
         """Equal for cells that share their known findings or their shrinking."""
         if self.use is Use.KNOWN:
             return ObjectCell(Planted.NONE, self.workload, Use.KNOWN, self.beside, self.cluster)

@@ -16,12 +16,12 @@ class Store:
     def __init__(self) -> None:
         self.data: dict[Any, Any] = {}
 
-    def copy(self) -> "Store":
+    def copy(self) -> Store:
         other = type(self)()
         other.data = dict(self.data)
         return other
 
-    def after_loss(self) -> "Store":
+    def after_loss(self) -> Store:
         return type(self)()
 
     def apply(self, f: str, key: Any, value: Any, client: int) -> Any:

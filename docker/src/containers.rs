@@ -265,7 +265,8 @@ pub(crate) async fn create(
 
 /// Starts a container. Succeeds if it is already running.
 pub(crate) async fn start(engine: &Engine, id: &str) -> Result<(), bollard::errors::Error> {
-    engine.bounded(engine.docker().start_container(id, None::<StartContainerOptions>)).await
+    engine.bounded(engine.docker().start_container(id, None::<StartContainerOptions>)).await?;
+    Ok(())
 }
 
 /// Addresses at which an agent's container publishes its ports.

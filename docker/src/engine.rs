@@ -11,8 +11,9 @@ use bollard::errors::Error;
 use bollard::models::{
     ContainerInspectResponse, ContainerSummary, ImageInspect, ImageSummary, Network, SystemInfo,
 };
-use bollard::query_parameters::{ListContainersOptions, ListImagesOptions, ListNetworksOptions};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use bollard::query_parameters::{
+    InspectImageOptions, ListContainersOptions, ListImagesOptions, ListNetworksOptions,
+};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tribunal_cluster::ClusterError;
@@ -32,10 +33,6 @@ const DOCKER_SOCKET: &str = "/var/run/docker.sock";
 
 /// Socket of Podman, below `/run` for root and below `XDG_RUNTIME_DIR` for other users.
 const PODMAN_SOCKET: &str = "podman/podman.sock";
-
-/// All characters but those of the names of images and containers.
-const ENCODED: &AsciiSet =
-    &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'/').remove(b':').remove(b'@');
 
 /// A Docker engine that has answered and is new enough.
 #[derive(Clone, Debug)]
@@ -111,12 +108,12 @@ impl Engine {
     }
 
     pub(crate) async fn container(&self, name: &str) -> Result<ContainerInspectResponse, Error> {
-        let answer = self.bounded(self.docker.inspect_container(&encoded(name), None)).await;
+        let answer = self.bounded(self.docker.inspect_container(name, None)).await;
         answer.or_else(|error| read_without(&["/State/Status", "/State/Health"], error))
     }
 
     pub(crate) async fn image(&self, name: &str) -> Result<ImageInspect, Error> {
-        self.bounded(self.docker.inspect_image(&encoded(name))).await
+        self.bounded(self.docker.inspect_image(name, None::<InspectImageOptions>)).await
     }
 
     /// Running and stopped containers with a label, given as `name` or `name=value`.
@@ -141,11 +138,6 @@ impl Engine {
 
 fn filter(label: &str) -> HashMap<String, Vec<String>> {
     HashMap::from([("label".into(), vec![label.into()])])
-}
-
-/// Name as part of a path. The library escapes neither `?` nor `#`, and resolves `..`.
-fn encoded(name: &str) -> String {
-    utf8_percent_encode(name, ENCODED).to_string().replace("./", ".%2F").replace("/.", "%2F.")
 }
 
 /// Reads a refused answer about containers again, without the fields at these JSON pointers.
@@ -176,7 +168,7 @@ fn usual_host(runtime_folder: Option<&str>, exists: &dyn Fn(&str) -> bool) -> St
 
 /// Client that gives each request a connection of its own, so none is sent twice.
 fn client(host: &str) -> Result<Docker, ClusterError> {
-    let (seconds, version) = (ANSWER_TIMEOUT.as_secs(), bollard::API_DEFAULT_VERSION);
+    let (seconds, version) = (ANSWER_TIMEOUT.as_secs(), &transport::OLDEST_VERSION);
     let transport = if let Some(path) = host.strip_prefix("unix://") {
         if !std::path::Path::new(path).exists() {
             return Err(ClusterError::Environment {
@@ -333,14 +325,14 @@ mod tests {
         let (engine, requests) = fake::connected(Vec::new()).await;
         requests.lock().unwrap().clear();
         engine.image("shop/db:1.0 ?#").await.unwrap_err();
-        engine.image("../a/..").await.unwrap_err();
+        let refused = engine.image("../a/..").await.unwrap_err();
+        assert!(matches!(refused, Error::InvalidRequestPathError { .. }), "{refused}");
         engine.containers("a=b&c").await.unwrap_err();
         engine.images("a").await.unwrap_err();
         engine.networks(Some("a")).await.unwrap_err();
         engine.networks(None).await.unwrap_err();
         let expected = [
             "GET /images/shop/db:1.0%20%3F%23/json",
-            "GET /images/..%2Fa%2F../json",
             "GET /containers/json?all=true&size=false\
              &filters=%7B%22label%22%3A%5B%22a%3Db%26c%22%5D%7D",
             "GET /images/json?all=false&filters=%7B%22label%22%3A%5B%22a%22%5D%7D\

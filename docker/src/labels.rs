@@ -56,7 +56,7 @@ fn unique_id(mark: &RunOwner) -> String {
     let plain = |c: char| if c.is_ascii_alphanumeric() || "_.-".contains(c) { c } else { '-' };
     let id: String = mark.run_id.chars().map(plain).collect();
     let hash = Sha256::digest(mark.to_value());
-    format!("{id}-{:02x}{:02x}{:02x}", hash[0], hash[1], hash[2])
+    format!("{id}-{}", hex::encode(&hash[..3]))
 }
 
 #[cfg(test)]

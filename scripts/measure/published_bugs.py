@@ -44,7 +44,7 @@ class Version:
     flags: tuple[str, ...]
 
     @staticmethod
-    def of(row: dict[str, Any], part: str) -> "Version":
+    def of(row: dict[str, Any], part: str) -> Version:
         keys = row | row[part]
         options = tuple(keys.get("options", {}).items())
         packages = tuple(keys.get("packages", []))
@@ -68,7 +68,7 @@ class Row:
     is_fix: bool
 
     @staticmethod
-    def of(name: str, row: dict[str, Any]) -> "Row":
+    def of(name: str, row: dict[str, Any]) -> Row:
         buggy = Version.of(row, "buggy")
         fixed = Version.of(row, "fixed") if "fixed" in row else None
         faults, is_fix = row.get("faults", ""), row.get("is_fix", True)

@@ -6,18 +6,24 @@ use std::path::PathBuf;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use bollard::BollardRequest;
 use bollard::errors::Error;
+use bollard::{BollardRequest, ClientVersion};
 use hyper::Response;
 use hyper::body::Incoming;
 use hyper::client::conn::http1;
 use hyper::header::{HOST, HeaderValue, UPGRADE};
+use hyper::http::uri::PathAndQuery;
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf, Take};
 use tokio::net::{TcpStream, UnixStream};
 
 /// Largest size of an answer, with its head.
 const ANSWER_BYTES_MAX: u64 = 64 << 20;
+
+/// API of Docker 20.10. Up to it, the type of an answer does not say whether its output has frames,
+/// so `bollard` looks at the bytes. That is right for every engine.
+pub(super) const OLDEST_VERSION: ClientVersion =
+    ClientVersion { major_version: 1, minor_version: 41 };
 
 /// Socket on which an engine listens.
 #[derive(Clone, Debug)]
@@ -59,9 +65,11 @@ async fn exchange(
     let (mut sender, connection) = http1::handshake(TokioIo::new(socket)).await?;
     // The task ends when the answer ends or is dropped. Its error also fails the answer.
     tokio::spawn(connection.with_upgrades());
-    // Only requests to a proxy have the whole URL in their first line.
-    if let Some(path) = request.uri().path_and_query() {
-        *request.uri_mut() = path.clone().into();
+    // Only requests to a proxy have the whole URL in their first line. No version of the API suits
+    // all engines, and without one each answers in its own.
+    if let Some(path) = request.uri().path_and_query().map(PathAndQuery::as_str) {
+        let path = path.strip_prefix(&format!("/v{OLDEST_VERSION}")).unwrap_or(path);
+        *request.uri_mut() = path.parse()?;
     }
     request.headers_mut().insert(HOST, HeaderValue::from_static("localhost"));
     Ok(sender.send_request(request).await?)

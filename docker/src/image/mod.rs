@@ -117,8 +117,7 @@ fn pack(program: &Path) -> Result<(String, Vec<u8>), ClusterError> {
     let files = objects::gather(program).map_err(|error| cannot(&error))?;
     let content = archive::pack(&files).map_err(|error| cannot(&error))?;
     let hash = Sha256::digest(&content);
-    let tag: String = hash.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
-    Ok((tag, content))
+    Ok((hex::encode(&hash[..8]), content))
 }
 
 /// Packs a program and its shared objects into the folder `root` of any image. Returns the command

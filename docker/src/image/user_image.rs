@@ -52,6 +52,9 @@ impl UserImage {
         let name = image.name.clone();
         let found = match engine.image(&name).await {
             Ok(found) => found,
+            Err(bollard::errors::Error::InvalidRequestPathError { .. }) => {
+                return Err(missing(&name));
+            }
             Err(error) if matches!(status(&error), Some(400 | 404)) => return Err(missing(&name)),
             Err(error) => return Err(cannot(&format!("look for the image '{name}'"), &error)),
         };

@@ -72,7 +72,7 @@ async fn run_node(options: Options) -> std::io::Result<()> {
 async fn send_numbers(me: NodeId, address: SocketAddr) {
     let mut number = 0_u64;
     let mut ticks = interval(SEND_INTERVAL);
-    for connection in 1_u64.. {
+    for connection in 1..=u64::MAX {
         let Ok(Ok(mut stream)) = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await else {
             sleep(SEND_INTERVAL).await;
             continue;

@@ -78,7 +78,7 @@ mod tests {
         let (first, second) = text.split_at(8);
         let pem = format!("a = '-----BEGIN CERTIFICATE-----\r\n{first}\n  {second}\n-----END");
         for bytes in [der, pem.as_bytes()] {
-            assert_eq!(validities(bytes), [1_893_456_000..=2_524_608_001]);
+            assert_eq!(validities(bytes), [RangeInclusive::new(1_893_456_000, 2_524_608_001)]);
         }
         assert_eq!(validities(&der[..30]), []);
     }

@@ -27,7 +27,7 @@ pub(crate) struct ValueOption {
 
 impl ValuePage {
     pub(crate) fn new(grades: &Grades, cuts: &mut Vec<String>) -> Option<ValuePage> {
-        let paths = Some(&grades.paths).filter(|_| grades.has_values())?;
+        let paths = grades.has_values().then_some(&grades.paths)?;
         if let rest @ 1.. = grades.stability.elements.len() - paths.paths.len() {
             cuts.push(format!("the ways of {} more values", thousands(rest as u64)));
         }

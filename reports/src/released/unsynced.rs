@@ -37,8 +37,8 @@ impl Unsynced {
             let amount = &part[part[..number_end].rfind(' ')? + 1..];
             let name = part.split([' ', ':']).next()?;
             let node = fault.nodes.iter().find(|node| node.to_string() == name)?;
-            Some(format!("{node}: {}", shortened(&clean(amount, 2 * QUOTE_MAX), QUOTE_MAX)))
-                .filter(|_| !amount.starts_with("0 bytes unsynced"))
+            (!amount.starts_with("0 bytes unsynced"))
+                .then(|| format!("{node}: {}", shortened(&clean(amount, 2 * QUOTE_MAX), QUOTE_MAX)))
         };
         match &rest.into_iter().filter_map(quote).collect::<Vec<_>>()[..] {
             [] if empty.len() >= fault.nodes.len().max(1) => Unsynced::Nothing,

@@ -10,6 +10,7 @@ pub(super) const PYTHON_PROGRAM: &str = "program = \"python3\"\nargs = [\"{here}
 const MANIFEST: &str = r#"[package]
 name = "client"
 edition = "2024"
+rust-version = "1.100"
 
 [[bin]]
 name = "client"

@@ -86,7 +86,7 @@ impl Encoding {
             let fits = |unit: &[u8]| {
                 unit[high] == 0 && matches!(unit[low], b'\t' | b'\n' | b'\r' | b' '..=b'~')
             };
-            !head.is_empty() && head.chunks_exact(2).all(fits)
+            !head.is_empty() && head.as_chunks::<2>().0.iter().all(|unit| fits(unit))
         };
         if is_ascii(1, 0) {
             (utf16(false), 0)
@@ -196,9 +196,9 @@ impl<R: Read> Utf16<R> {
         self.at = 0;
         let read = self.from.by_ref().take(CHUNK_BYTES).read_to_end(&mut self.buffer)?;
         let whole = self.buffer.len() & !1;
-        let units = self.buffer[..whole].chunks_exact(2).map(|unit| match self.is_big_endian {
-            true => u16::from_be_bytes([unit[0], unit[1]]),
-            false => u16::from_le_bytes([unit[0], unit[1]]),
+        let units = self.buffer.as_chunks().0.iter().map(|unit| match self.is_big_endian {
+            true => u16::from_be_bytes(*unit),
+            false => u16::from_le_bytes(*unit),
         });
         let mut units: Vec<u16> = self.first_half.take().into_iter().chain(units).collect();
         if read > 0 && units.last().is_some_and(|last| (0xd800..0xdc00).contains(last)) {

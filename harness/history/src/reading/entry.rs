@@ -249,7 +249,7 @@ fn field(
         ("value", _) => {
             let value = forms.value(first, values)?;
             entry.invalid = forms.invalid.take();
-            entry.value = Some(value).filter(|_| entry.invalid.is_none());
+            entry.value = entry.invalid.is_none().then_some(value);
         }
         ("key", _) => {
             entry.key = Some(forms.value(first, values)?);

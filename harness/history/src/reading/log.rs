@@ -227,7 +227,7 @@ fn read_tail(
         first => {
             let value = parts.value(first, values)?;
             entry.invalid = parts.invalid.take();
-            entry.value = Some(value).filter(|_| entry.invalid.is_none());
+            entry.value = entry.invalid.is_none().then_some(value);
         }
     }
     parts.source.take_while(None, |byte| byte.is_ascii_whitespace())?;

@@ -70,5 +70,5 @@ pub(crate) fn digest_of(source: &mut dyn Read) -> io::Result<String> {
     while let count @ 1.. = source.read(&mut bytes)? {
         digest.update(&bytes[..count]);
     }
-    Ok(digest.finalize().iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(hex::encode(digest.finalize()))
 }

@@ -73,7 +73,7 @@ impl Package {
         let is_for = |code: u16| bytes.get(18..20) == Some(&code.to_le_bytes());
         let machine = MACHINES.iter().find(|it| bytes.starts_with(b"\x7fELF") && is_for(it.0));
         let (_, machine) = machine.ok_or("it is no program for 64-bit Linux")?;
-        Ok(Package { machine, digest: format!("{:x}", Sha256::digest(&bytes)), bytes, files })
+        Ok(Package { machine, digest: hex::encode(Sha256::digest(&bytes)), bytes, files })
     }
 
     /// Names of the files, each with a leading blank.

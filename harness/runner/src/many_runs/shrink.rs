@@ -183,7 +183,7 @@ fn live(
     let Some((smallest, run)) = smallest.zip(run) else {
         return Err(not_failed_again(&id, &effort, fatal));
     };
-    let stopped = Some(why_stopped(context, &effort, fatal)).filter(|_| !smallest.is_complete);
+    let stopped = (!smallest.is_complete).then(|| why_stopped(context, &effort, fatal));
     let before = original.to_released().0;
     let (fresh, needed) = (smallest.fresh, Some(smallest.needed));
     Ok(Reduced { run, before, effort, fresh, needed, stopped, world: None })

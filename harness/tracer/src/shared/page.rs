@@ -151,7 +151,7 @@ impl Page {
         let last = start + u64::from(settings.send);
         let next = |old: u64| (old < last).then(|| old.max(start) + 1);
         let is_last =
-            words[SENDS].fetch_update(SeqCst, SeqCst, next).ok().and_then(next) == Some(last);
+            words[SENDS].try_update(SeqCst, SeqCst, next).ok().and_then(next) == Some(last);
         if is_last {
             words[HELD].fetch_max(settings.hold.into(), SeqCst);
         }

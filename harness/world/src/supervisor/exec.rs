@@ -28,7 +28,7 @@ const LONG_MODE: u64 = 0x33;
 
 /// The kernel's copy of an auxiliary vector, with the world's vDSO in place of the real one.
 pub(super) fn with_own_vdso(mut vector: Vec<u8>) -> Vec<u8> {
-    for entry in vector.chunks_exact_mut(2 * size_of::<u64>()) {
+    for entry in vector.as_chunks_mut::<{ 2 * size_of::<u64>() }>().0 {
         let (kind, value) = entry.split_at_mut(size_of::<u64>());
         if *kind == libc::AT_SYSINFO_EHDR.to_le_bytes() {
             value.copy_from_slice(&VDSO.to_le_bytes());

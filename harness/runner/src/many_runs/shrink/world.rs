@@ -61,7 +61,7 @@ pub(super) fn shrink(
         }
         return Err(failure);
     };
-    let stopped = Some(why_stopped(context, &effort, fatal)).filter(|_| !smallest.is_complete);
+    let stopped = (!smallest.is_complete).then(|| why_stopped(context, &effort, fatal));
     let (before, timing) = (plan.to_released().0, plan.timing);
     let world = Some(InWorld { around: smallest.around, operations, timing, has_passed });
     let (fresh, needed) = (smallest.fresh, Some(smallest.needed));

@@ -93,7 +93,7 @@ fn examined(path: PathBuf, asks: bool) -> Option<UsedProgram> {
             content.consume(length);
         }
         let version = if asks && is_compiled { version(&stamp.0) } else { None };
-        let sha256 = Some(format!("{:x}", digest.finalize()));
+        let sha256 = Some(hex::encode(digest.finalize()));
         known.insert(stamp.clone(), UsedProgram { name: String::new(), version, sha256 });
     }
     known.get(&stamp).cloned()

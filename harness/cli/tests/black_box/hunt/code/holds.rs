@@ -49,7 +49,7 @@ impl Node {
     fn slow_operations(&self) -> Vec<usize> {
         let time = |line: &str| serde_json::from_str::<Value>(line).unwrap()["time"].as_u64();
         let times: Vec<u64> = stored(&self.0, "history.jsonl").lines().filter_map(time).collect();
-        let slow = (1..).zip(times.chunks_exact(2)).filter(|(_, it)| it[1] - it[0] >= 9 * MS);
+        let slow = (1..).zip(times.as_chunks::<2>().0).filter(|(_, it)| it[1] - it[0] >= 9 * MS);
         slow.map(|it| it.0).collect()
     }
 }
