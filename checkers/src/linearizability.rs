@@ -15,5 +15,6 @@ pub(crate) mod online;
 pub(crate) mod operations;
 pub(crate) mod recorder;
 pub(crate) mod report;
+pub(crate) mod strict;
 pub(crate) mod superseded;
 pub(crate) mod witness;

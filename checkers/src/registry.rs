@@ -24,7 +24,7 @@ use crate::{
     AppendList, BoundedStaleness, CausalConsistency, Checker, Convergence, Counter, FencedLock,
     FetchAndAdd, FifoQueue, IdGenerator, Isolation, IsolationLevel, Linearizable, Log,
     MultiRegister, Mutex, PerKeySequential, Pram, PriorityQueue, Regular, Semaphore,
-    SequentialConsistency, SessionGuarantees, Set, Stack, UnorderedQueue,
+    SequentialConsistency, SessionGuarantees, Set, Stack, StrictlyLinearizable, UnorderedQueue,
 };
 
 /// Checker with its name, description and constructor.
@@ -102,6 +102,7 @@ const BESIDES_MAP: &[&str] = &[
 
 /// Checkers that also fit the operations of a register, including `kv`.
 const BESIDES_REGISTER: &[&str] = &[
+    "strict-register",
     "kv",
     "versioned",
     "sequential",
@@ -130,6 +131,13 @@ pub const CHECKERS: &[Named] = &[
         operations: &[],
         rather_than: &[],
         make: || Box::new(Linearizable::register()),
+    },
+    Named {
+        name: "strict-register",
+        about: "as register; a change with the error given-up happened by its end, or never",
+        operations: form::REGISTER,
+        rather_than: &[],
+        make: || Box::new(StrictlyLinearizable::register()),
     },
     Named {
         name: "kv",

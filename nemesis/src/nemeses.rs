@@ -22,6 +22,13 @@ pub struct NemesisInfo {
 }
 
 impl NemesisInfo {
+    /// Whether it takes the power from a majority of the nodes at once.
+    #[doc(hidden)]
+    pub const fn cuts_power_of_majority(&self) -> bool {
+        use TargetChoice::{All, MajorityWithLeader};
+        matches!(self.template, FaultTemplate::Power(Some(All | MajorityWithLeader)))
+    }
+
     /// Clusters that support the nemesis.
     pub const fn reach(&self) -> SupportedOn {
         self.template.reach()

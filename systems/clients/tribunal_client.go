@@ -34,6 +34,7 @@ type Operation struct {
 type Client interface {
 	// Invoke performs an operation once, and returns its result as a value for JSON.
 	// Every error but a Fail makes the outcome unknown, and so does the end of the context.
+	// With an error, it may return the results of the first steps of a broker's operation.
 	Invoke(context.Context, Operation) (any, error)
 	// Close drops the connection. After a deadline, Invoke may still be running.
 	Close() error
@@ -54,6 +55,11 @@ type Fail string
 
 func (f Fail) Error() string { return string(f) }
 
+// GivenUp says that the server gave up, so the operation has happened by now or never will.
+type GivenUp string
+
+func (g GivenUp) Error() string { return string(g) }
+
 // Connect connects to a node, and awaits an answer of it.
 type Connect func(context.Context, Node) (Client, error)
 
@@ -66,12 +72,13 @@ type message struct {
 }
 
 type answer struct {
-	ID    uint64 `json:"id"`
-	Type  string `json:"type"`
-	Value any    `json:"value"`
-	Error string `json:"error,omitempty"`
-	Role  string `json:"role,omitempty"`
-	Term  uint64 `json:"term,omitempty"`
+	ID      uint64 `json:"id"`
+	Type    string `json:"type"`
+	Value   any    `json:"value"`
+	Error   string `json:"error,omitempty"`
+	GivenUp bool   `json:"given_up,omitempty"`
+	Role    string `json:"role,omitempty"`
+	Term    uint64 `json:"term,omitempty"`
 }
 
 // perform answers a message, and returns the client that it used, if there is one.
@@ -92,9 +99,9 @@ func perform(ctx context.Context, connect Connect, client Client, m message) (Cl
 		a.Role, a.Term, err = client.(WithRole).Role(ctx)
 	}
 	if errors.As(err, new(Fail)) {
-		a = answer{Type: "fail", Error: err.Error()}
+		a.Type, a.Error = "fail", err.Error()
 	} else if err != nil {
-		a = answer{Type: "info", Error: err.Error()}
+		a.Type, a.Error, a.GivenUp = "info", err.Error(), errors.As(err, new(GivenUp))
 	}
 	return client, a
 }

@@ -6,11 +6,31 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 /// Reason why an operation has no result.
+#[allow(dead_code, reason = "few clients need every variant")]
 pub(crate) enum Error {
     /// It certainly did not happen, and never will. The client stays in use.
     Fail(String),
     /// Anything else, and every error that `?` converts. The client is dropped.
     Info(String),
+    /// The server says that it gave up, so it has happened by now or never will.
+    GivenUp(String),
+    /// Another error, with the results of the first steps of a broker's operation.
+    After(Vec<Value>, Box<Error>),
+}
+
+impl Error {
+    fn answer(&self) -> Value {
+        match self {
+            Error::Fail(text) => error("fail", text),
+            Error::Info(text) => error("info", text),
+            Error::GivenUp(text) => json!({ "type": "info", "error": text, "given_up": true }),
+            Error::After(results, cause) => {
+                let mut answer = cause.answer();
+                answer["value"] = json!(results);
+                answer
+            }
+        }
+    }
 }
 
 impl<E: std::error::Error> From<E> for Error {
@@ -74,7 +94,7 @@ fn perform<C: Client>(
     let open = || C::open(node["endpoint"].as_str().unwrap_or_default(), node, by);
     let mut client = match client.map_or_else(open, Ok) {
         Ok(client) => client,
-        Err(Error::Fail(text) | Error::Info(text)) => return (None, error("fail", &text)),
+        Err(cause) => return (None, json!({ "type": "fail", "error": cause.answer()["error"] })),
     };
     let f = message["f"].as_str().unwrap_or_default();
     let answer = match message["type"].as_str() {
@@ -87,11 +107,8 @@ fn perform<C: Client>(
         Some("setup") => client.setup(by).map(|()| json!({ "type": "ok" })),
         _ => Ok(json!({ "type": "ok" })),
     };
-    match answer {
-        Ok(answer) => (Some(client), answer),
-        Err(Error::Fail(text)) => (Some(client), error("fail", &text)),
-        Err(Error::Info(text)) => (None, error("info", &text)),
-    }
+    let answer = answer.unwrap_or_else(|cause| cause.answer());
+    ((answer["type"] != "info").then_some(client), answer)
 }
 
 fn error(kind: &str, text: &str) -> Value {

@@ -1,7 +1,7 @@
 //! Tests of the checkers that count elements and sums instead of searching for an order.
 
 mod oracle;
-mod script;
+pub(crate) mod script;
 mod world;
 
 mod against_oracle;

@@ -12,4 +12,5 @@ mod oracle;
 mod recorder;
 mod sequential_spec;
 mod stateright;
+mod strict;
 mod superseded;

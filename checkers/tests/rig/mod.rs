@@ -169,7 +169,7 @@ fn lie(random: &mut Random, past: &[Value], operation: &Operation, truth: Value)
 }
 
 /// Simple implementation of a register and of a map's key: returns the next state and the answer.
-fn sequential(state: &Value, function: Function, argument: &Value) -> (Value, Value) {
+pub(crate) fn sequential(state: &Value, function: Function, argument: &Value) -> (Value, Value) {
     match function {
         Function::Read | Function::Get => (state.clone(), state.clone()),
         Function::Write | Function::Put => (argument.clone(), argument.clone()),

@@ -2,12 +2,12 @@
 
 use std::error::Error;
 
-use tribunal_history::Outcome;
+use tribunal_history::{Outcome, Value};
 
 /// Maximum number of causes in the text of an error.
 const CAUSES_MAX: usize = 4;
 
-/// Details of an outcome, for the history and the report. They never change a verdict.
+/// Details of an outcome, for the history and the report. They never change the course of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Remark {
@@ -16,6 +16,10 @@ pub struct Remark {
     pub error_text: Option<String>,
     /// Node that answered: its name, such as `n2`, or its IP address, with or without a port.
     pub answered_by: Option<String>,
+    /// Whether the server has [given up](tribunal_history::GIVEN_UP) the operation of an `info`.
+    pub is_given_up: bool,
+    /// Steps of a log's operation that did not end `ok`, with the results that the client had.
+    pub partial_result: Option<Value>,
 }
 
 impl Remark {

@@ -5,7 +5,7 @@ mod prefix_monitor;
 #[cfg(test)]
 mod prefix_tests;
 
-use tribunal_checkers::{Budget, Checker, IsolationLevel, Monitor};
+use tribunal_checkers::{Budget, Checker, IsolationLevel, Monitor, StrictlyLinearizable};
 use tribunal_history::properties::{LOG, NOTHING_INVENTED};
 use tribunal_history::{
     Claim, ClaimLevel, FaultProfile, Finding, Nanos, Object, Promise, Record, TestFile, Verdict,
@@ -102,6 +102,19 @@ impl Obligations {
     #[must_use]
     pub fn with_checkers(mut self, more: impl IntoIterator<Item = Box<dyn Checker>>) -> Self {
         self.checkers.extend(more.into_iter().map(|checker| (None, checker)));
+        self
+    }
+
+    /// Lets the promise `linearizable`, if it is judged, also exclude late writes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn strict(mut self, object: Object) -> Obligations {
+        let promise = Some(Promise::Linearizable);
+        if let Some(at) = self.checkers.iter().position(|it| it.0 == promise)
+            && let Some(checker) = StrictlyLinearizable::of_late_writes(object)
+        {
+            self.checkers.insert(at + 1, (promise, Box::new(checker)));
+        }
         self
     }
 

@@ -65,6 +65,11 @@ impl Masking {
         self.state().secrets.mask(text)
     }
 
+    pub(super) fn result(&self, result: Value) -> Value {
+        let mut state = self.state();
+        if state.secrets.is_empty() { result } else { state.result(&result) }
+    }
+
     pub(super) fn event(&self, event: &mut DriverEvent) {
         let mut state = self.state();
         if state.secrets.is_empty() {

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use tribunal_cluster::Entry;
 use tribunal_history::{
-    Dropped, FaultId, FaultRecord, History, HistoryError, NodeId, Record, ValueId, jsonl,
+    Dropped, FaultId, FaultRecord, History, HistoryError, Record, ValueId, jsonl,
 };
 
+use super::remarks::Details;
 use crate::judge::Window;
 use crate::store::{LineFile, RunFolder, StoreError};
 
@@ -121,12 +122,7 @@ impl Recorder {
     }
 
     /// Adds an entry. A completion also gets the client's remark.
-    pub(super) fn record(
-        &mut self,
-        entry: Entry,
-        error_text: Option<&str>,
-        answered_by: Option<NodeId>,
-    ) {
+    pub(super) fn record(&mut self, entry: Entry, details: &Details) {
         let added = match entry {
             Entry::Invoke { time, process, node, operation } => {
                 self.record.history.invoke(time, process, Some(node), &operation)
@@ -134,8 +130,15 @@ impl Recorder {
             Entry::Complete { time, process, outcome } => {
                 let history = &mut self.record.history;
                 history.complete(time, process, &outcome).inspect(|_| {
-                    let text = error_text.map(|text| history.values_mut().intern_text(text));
-                    history.add_remark(text.unwrap_or(ValueId::NIL), answered_by);
+                    let text = details.error_text.as_ref();
+                    let text = text.map(|text| history.values_mut().intern_text(text));
+                    history.add_remark(text.unwrap_or(ValueId::NIL), details.answered_by);
+                    if details.is_given_up {
+                        history.mark_given_up();
+                    }
+                    if let Some(result) = &details.partial_result {
+                        history.add_partial_result(result);
+                    }
                 })
             }
             Entry::Fault(fault) => {

@@ -11,9 +11,10 @@ use std::time::{Duration, Instant};
 
 use tribunal_checkers::{Budget, Isolation};
 use tribunal_cluster::Entry;
-use tribunal_history::{Check, GateKind, History, Nanos, NodeId, Record, with_thousands};
+use tribunal_history::{Check, GateKind, History, Nanos, Record, with_thousands};
 
 use super::recorder::Recorder;
+use super::remarks::Details;
 use super::{OnlineMonitors, OnlineViolation};
 use crate::judge::Window;
 use crate::store::StoreError;
@@ -65,8 +66,7 @@ enum Place {
 }
 
 enum Message {
-    /// Entry, with the text of its error and the node that answered.
-    Entry(Entry, Option<String>, Option<NodeId>),
+    Entry(Entry, Details),
     EndOfLoad,
 }
 
@@ -119,18 +119,13 @@ impl Recording {
     }
 
     /// Adds an entry. Returns true if the load must end now.
-    pub(super) fn record(
-        &mut self,
-        now: Nanos,
-        entry: Entry,
-        (error_text, answered_by): (Option<String>, Option<NodeId>),
-    ) -> bool {
+    pub(super) fn record(&mut self, now: Nanos, entry: Entry, details: Details) -> bool {
         let Place::Driver(record) = &mut self.place else {
-            self.send(Message::Entry(entry, error_text, answered_by));
+            self.send(Message::Entry(entry, details));
             return false;
         };
         self.monitors.note(&entry);
-        record.record(entry, error_text.as_deref(), answered_by);
+        record.record(entry, &details);
         let history = record.recorder.history();
         let must_end_load = self.monitors.look(now, history);
         // After a violation nothing could be dropped.
@@ -232,8 +227,8 @@ impl Recording {
 }
 
 impl MeasuredRecord {
-    fn record(&mut self, entry: Entry, error_text: Option<&str>, answered_by: Option<NodeId>) {
-        self.recorder.record(entry, error_text, answered_by);
+    fn record(&mut self, entry: Entry, details: &Details) {
+        self.recorder.record(entry, details);
         let history = self.recorder.history();
         // Measuring takes time in proportion to the history.
         if history.len() < self.measured + MEASURE_INTERVAL.max(self.measured / 64) {
@@ -287,7 +282,7 @@ fn record_in_parts(
     for batch in batches {
         for message in batch {
             match message {
-                Message::Entry(entry, text, node) => record.record(entry, text.as_deref(), node),
+                Message::Entry(entry, details) => record.record(entry, &details),
                 Message::EndOfLoad => is_in_load = false,
             }
         }
@@ -326,7 +321,7 @@ impl MemoryLimits {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_history::{Function, Operation, Outcome, ProcessId, Value};
+    use tribunal_history::{Function, NodeId, Operation, Outcome, ProcessId, Value};
 
     use super::*;
     use crate::store::RunFolder;
@@ -349,7 +344,7 @@ mod tests {
             for entry in
                 [invocation, Entry::Complete { time, process, outcome: Outcome::Ok(steps) }]
             {
-                recording.record(time, entry, (None, None));
+                recording.record(time, entry, Details::default());
             }
             recording.must_end_load()
         });

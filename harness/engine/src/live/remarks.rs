@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tribunal_cluster::{DriverEvent, Entry};
-use tribunal_history::{Check, NodeId, OpId, Outcome, ProcessId};
+use tribunal_history::{Check, NodeId, OpId, Outcome, ProcessId, Value};
 use tribunal_systems::Remark;
 
 use super::Driver;
@@ -14,6 +14,15 @@ use super::Driver;
 const ERROR_CHARS_MAX: usize = 300;
 
 type Posted = (OpId, ProcessId, Remark);
+
+/// Remark in the form in which the history stores it.
+#[derive(Default)]
+pub(super) struct Details {
+    pub(super) error_text: Option<String>,
+    pub(super) answered_by: Option<NodeId>,
+    pub(super) is_given_up: bool,
+    pub(super) partial_result: Option<Value>,
+}
 
 /// Remarks whose outcomes wait in the driver's inbox: at most one for each client.
 #[derive(Clone, Default)]
@@ -66,8 +75,8 @@ impl Remarks {
 }
 
 impl Driver {
-    /// Text of the error and answering node, if `entry` is a completion with a remark.
-    pub(super) fn remark_on(&mut self, entry: &Entry) -> Option<(Option<String>, Option<NodeId>)> {
+    /// Details of `entry`, if it is a completion with a remark.
+    pub(super) fn remark_on(&mut self, entry: &Entry) -> Option<Details> {
         let Entry::Complete { process, outcome, .. } = entry else { return None };
         let (_, _, remark) = self.remarks.current.take_if(|it| it.1 == *process)?;
         let node = remark.answered_by.and_then(|name| {
@@ -78,7 +87,12 @@ impl Driver {
             node
         });
         let text = remark.error_text.filter(|_| !matches!(outcome, Outcome::Ok(_)));
-        Some((text.map(|it| self.storable(&it)).filter(|it| !it.is_empty()), node))
+        Some(Details {
+            error_text: text.map(|it| self.storable(&it)).filter(|it| !it.is_empty()),
+            answered_by: node,
+            is_given_up: remark.is_given_up,
+            partial_result: remark.partial_result.map(|it| self.masking.result(it)),
+        })
     }
 
     /// Masks first, because a part of a secret is not recognised.

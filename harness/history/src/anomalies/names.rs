@@ -28,6 +28,8 @@ pub const GROUP_SKIP: &str = "group skip";
 pub const INTERNAL: &str = "internal";
 /// A job is not complete long after the last fault.
 pub const JOB_NEVER_ENDS: &str = "job never ends";
+/// A change took effect after its server had given it up.
+pub const LATE_WRITE: &str = "late write";
 pub const LIVING_INSTANCE_REMOVED: &str = "living instance removed";
 pub const LOST_ELEMENT: &str = "lost element";
 pub const LOST_WRITE: &str = "lost write";

@@ -375,6 +375,29 @@ impl History {
         }
     }
 
+    /// Marks the last event as [given up](crate::GIVEN_UP), if it is an `info`.
+    pub fn mark_given_up(&mut self) {
+        if let Some(last) = self.events.last_mut().filter(|it| it.kind == EventKind::Info) {
+            last.error = self.values.intern_text(crate::GIVEN_UP);
+        }
+    }
+
+    /// Whether the event at this position is an `info` that its server has
+    /// [given up](crate::GIVEN_UP).
+    pub fn is_given_up(&self, completed: u32) -> bool {
+        self.events.get(completed as usize).is_some_and(|event| {
+            event.kind == EventKind::Info && self.values.text(event.error) == Some(crate::GIVEN_UP)
+        })
+    }
+
+    /// Gives the last event, a `fail` or `info`, the results that the client had by then.
+    pub fn add_partial_result(&mut self, result: &Value) {
+        let has_no_result = |it: &&mut Event| matches!(it.kind, EventKind::Fail | EventKind::Info);
+        if let Some(last) = self.events.last_mut().filter(has_no_result) {
+            last.value = self.values.intern(result);
+        }
+    }
+
     fn remark(&self, completed: u32) -> Option<&StoredRemark> {
         self.remarks.get(self.remarks.binary_search_by_key(&completed, |it| it.completed).ok()?)
     }

@@ -17,6 +17,13 @@ macro_rules! objects {
         }
 
         impl Object {
+    /// Whether strict linearizability can be judged, because each change that takes effect has a
+    /// result that is known without its answer.
+    #[doc(hidden)]
+    pub const fn can_be_strict(self) -> bool {
+        matches!(self, Object::Register | Object::Map | Object::Set | Object::Counter)
+    }
+
             /// All kinds.
             pub const ALL: &[Object] = &[$(Object::$name),*];
 

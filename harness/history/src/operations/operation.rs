@@ -46,6 +46,10 @@ pub enum Outcome {
     Info(ErrorClass),
 }
 
+/// Error of an `info` whose server said that it gave up: the operation has taken effect by then, or
+/// never will. Only a check of strict linearizability relies on that.
+pub const GIVEN_UP: &str = "given-up";
+
 /// Reason for an outcome other than `ok`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -13,6 +13,8 @@ pub struct RunPlan {
     pub groups: Vec<Group>,
     /// Levels of the claim, each with the own faults under which it holds.
     pub claimed: Vec<(ClaimLevel, Vec<String>)>,
+    /// Terms of the claim besides its levels.
+    pub terms: crate::ClaimTerms,
     /// Parts of the workload that only its user has.
     pub own: OwnParts,
     /// Branches and holds of a virtual run.

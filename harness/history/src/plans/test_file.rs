@@ -1,6 +1,7 @@
 //! Inputs of a run that its plan has no place for.
 
 mod faults;
+mod power;
 
 use std::collections::BTreeMap;
 
@@ -20,10 +21,14 @@ pub struct TestFile {
     /// Aims of the planned faults that have one.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub faults: BTreeMap<FaultId, FaultAim>,
-    /// Levels of the claim, each with the own faults and kinds of disk faults that it lists; empty
-    /// if the run has no own fault, and no level lists such a kind.
+    /// Levels of the claim, each with the own faults and the kinds of faults that it lists, such as
+    /// `disk:rot`; empty if the run has no own fault, and no level lists such a kind.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub claimed: Vec<(ClaimLevel, Vec<String>)>,
+    /// Terms of the claim that its levels have no place for.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "ClaimTerms::is_empty")]
+    pub terms: ClaimTerms,
     /// Parts of the workload that only its user has.
     #[serde(skip_serializing_if = "OwnParts::is_empty")]
     pub own: OwnParts,
@@ -35,6 +40,25 @@ pub struct TestFile {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "WorldTiming::is_empty")]
     pub timing: WorldTiming,
+}
+
+/// Terms of a claim besides its levels.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ClaimTerms {
+    /// Whether `linearizable` stands for strict linearizability. Levels that promise less then
+    /// allow a late write.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_strict: bool,
+    /// Size of the cluster, if a level lets only a minority lose power.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub minority_of: Option<u16>,
+}
+
+impl ClaimTerms {
+    fn is_empty(&self) -> bool {
+        *self == ClaimTerms::default()
+    }
 }
 
 /// Parts of a workload that a stored run lacks, because they are programs or code of its user.

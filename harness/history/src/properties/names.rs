@@ -51,6 +51,7 @@ pub const SEQUENTIAL_PER_KEY: &str = "sequential-per-key";
 pub const SESSION_GUARANTEES: &str = "session-guarantees";
 pub const SET: &str = "set";
 pub const SET_FULL: &str = "set-full";
+pub const STRICTLY_LINEARIZABLE: &str = "strictly-linearizable";
 pub const TOTAL_QUEUE: &str = "total-queue";
 pub const UNIQUE_IDS: &str = "unique-ids";
 pub const VALIDITY: &str = "validity";

@@ -25,15 +25,15 @@ impl RunPlan {
     /// Joins the contents of `plan.json` and `test.json`.
     pub fn from_released(mut plan: Plan, test: TestFile) -> RunPlan {
         let faults = plan.schedule.faults.drain(..).map(|fault| test.spec(&fault)).collect();
-        let TestFile { groups, claimed, own, timing, faults: _, chosen: _ } = test;
-        RunPlan { settings: plan, faults, groups, claimed, own, timing }
+        let TestFile { groups, claimed, terms, own, timing, faults: _, chosen: _ } = test;
+        RunPlan { settings: plan, faults, groups, claimed, terms, own, timing }
     }
 
     /// Splits the plan into these contents.
     pub fn to_released(&self) -> (Plan, TestFile) {
         let (groups, claimed) = (self.groups.clone(), self.claimed.clone());
         let mut test = TestFile { groups, claimed, own: self.own, ..TestFile::default() };
-        test.timing = self.timing.clone();
+        (test.terms, test.timing) = (self.terms, self.timing.clone());
         let mut plan = self.settings.clone();
         self.faults.iter().for_each(|fault| test.add_fault(&mut plan, fault));
         (plan, test)

@@ -196,6 +196,7 @@ pub(crate) fn prepare_from(
     let is_used = |cluster| cluster == prepared.cluster.name;
     prepared.settings.retain(|it| SiteSettings::cluster_of(&it.name).is_none_or(is_used));
     prepared.fitting.test.own = prepared.judges().parts;
+    prepared.refuse_unjudged_strictness()?;
     prepared.fitting.has_unwatched_files = prepared.has_unwatched_files(prepared.machines()?);
     Ok(prepared)
 }

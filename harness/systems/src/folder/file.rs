@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use tribunal_history::{Function, Object, Promise};
+use tribunal_history::{Function, Object};
 
 use super::spanned::Spanned;
 
@@ -362,13 +362,13 @@ pub(super) enum Model {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct Claim {
     /// Faults under which the promise holds: `partition`, `client`, `kill`, `pause`, `clock`,
-    /// `power`, `packet`, `disk` or some of its kinds, `disk-loss`, and the names of your own
-    /// faults. The default is none.
+    /// `power` or `power:minority`, `packet`, `disk` or some of its kinds, `disk-loss`, and the
+    /// names of your own faults. The default is none.
     #[serde(default)]
     pub(super) faults: Vec<Text>,
     /// Guarantee that the system gives under these faults. Only a level about test commands may
     /// leave it out.
-    pub(super) promise: Option<Promise>,
+    pub(super) promise: Option<super::claim::StatedPromise>,
     /// Anomalies that these faults may cause although a stronger level excludes them, such as
     /// `"stale read"`.
     #[serde(default)]

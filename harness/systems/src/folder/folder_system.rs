@@ -49,8 +49,12 @@ impl FolderSystem {
     pub fn test_file(&self, plan: &Plan) -> TestFile {
         let mut test = TestFile::default();
         test.groups = groups::stored(&self.described.groups, plan.nodes);
-        test.claimed =
-            self.levels(plan).iter().map(|it| (it.level.clone(), it.own.clone())).collect();
+        let levels = self.levels(plan);
+        test.claimed = levels.iter().map(|it| (it.among(&levels), it.own.clone())).collect();
+        test.terms.is_strict = levels.iter().any(|it| it.is_strict);
+        let mut listed = levels.iter().flat_map(|it| &it.own);
+        test.terms.minority_of =
+            listed.any(|name| name == TestFile::POWER_OF_MINORITY).then_some(plan.nodes);
         test
     }
 
@@ -323,7 +327,8 @@ impl Foreign for FolderSystem {
     }
 
     fn claim_of(&self, plan: &Plan) -> Claim {
-        Claim { rungs: self.levels(plan).iter().map(|it| it.level.clone()).collect() }
+        let levels = self.levels(plan);
+        Claim { rungs: levels.iter().map(|it| it.among(&levels)).collect() }
     }
 
     fn ports(&self) -> Option<SystemPorts> {

@@ -15,7 +15,7 @@ use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 
 use super::ClientProgram;
 use super::child::{Child, Exchange};
-use super::message::{Answer, AnswerKind, Request};
+use super::message::{Answer, AnswerKind, Request, partial_result};
 use crate::Remark;
 use crate::foreign::{Caller, Callers, ClientSetUp};
 
@@ -343,7 +343,12 @@ impl JsonCaller {
         let timeout_ms = millis(time_to_answer(by));
         let request = |id| Request::Invoke { id, f: *function, key, value, timeout_ms };
         let mut answer = child.ask(request).await;
-        self.remark.answered_by = answer.as_mut().ok().and_then(|it| it.answered_by.take());
+        if let Ok(answer) = &mut answer {
+            self.remark.answered_by = answer.answered_by.take();
+            self.remark.is_given_up = answer.given_up;
+            let results = answer.value.as_ref().filter(|_| answer.kind != AnswerKind::Ok);
+            self.remark.partial_result = results.and_then(|it| partial_result(value, it));
+        }
         match answer {
             Ok(Answer { kind: AnswerKind::Ok, value: result, .. }) => {
                 Outcome::Ok(result.unwrap_or_else(|| value.clone()))

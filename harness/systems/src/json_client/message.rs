@@ -63,6 +63,9 @@ pub(super) struct Answer {
     /// Name or address of the node that answered.
     #[serde(default)]
     pub(super) answered_by: Option<String>,
+    /// Whether the server has given up the operation of an `info`.
+    #[serde(default)]
+    pub(super) given_up: bool,
     #[serde(default)]
     pub(super) role: Option<Role>,
     #[serde(default)]
@@ -81,6 +84,15 @@ impl Answer {
         let answer = Answer::read(Value::object(&others).to_json().as_bytes(), false)?;
         Ok(Answer { value: all.field("value").cloned(), ..answer })
     }
+}
+
+/// Steps of an operation on a log, with the results of the first ones. `None` for other operations,
+/// whose checkers take nothing from an answer that is not `ok`.
+pub(super) fn partial_result(asked: &Value, answered: &Value) -> Option<Value> {
+    let (steps, results) = (asked.as_array()?, answered.as_array()?);
+    let name = steps.first()?.as_array()?.first()?.as_text()?;
+    let rest = steps.get(results.len()..).filter(|_| ["send", "poll"].contains(&name))?;
+    Some(Value::List(results.iter().chain(rest).cloned().collect()))
 }
 
 /// Outcome of a request.
@@ -107,6 +119,19 @@ mod tests {
         let value = |text| serde_json::from_str::<Answer>(text).unwrap().value;
         assert_eq!(value(r#"{"id":1,"type":"ok","value":null}"#), Some(Value::Nil));
         assert_eq!(value(r#"{"id":1,"type":"ok","more":[1.5]}"#), None);
+    }
+
+    #[test]
+    fn results_of_the_first_steps_of_a_log_are_kept() {
+        let kept = |asked: &str, answered: &str| {
+            let [asked, answered] = [asked, answered].map(|it| Value::from_json(it).unwrap());
+            partial_result(&asked, &answered).map(|it| it.to_json())
+        };
+        let (asked, first) = (r#"[["send",0,5],["poll"]]"#, r#"[["send",0,[9,5]]]"#);
+        assert_eq!(kept(asked, first).unwrap(), r#"[["send",0,[9,5]],["poll"]]"#);
+        assert_eq!(kept(first, asked), None, "more results than steps");
+        assert_eq!(kept(asked, "null"), None);
+        assert_eq!(kept(r#"[["r",0,null]]"#, r#"[["r",0,5]]"#), None);
     }
 
     #[test]

@@ -212,7 +212,8 @@ fn command(object: Object, operation: &Operation) -> Option<Vec<String>> {
 /// Details of a reply from `address` to a client of the node at `endpoint`.
 fn remark(reply: &Reply, address: SocketAddr, endpoint: SocketAddr) -> Remark {
     let error_text = if let Reply::Error(error) = reply { Some(error.clone()) } else { None };
-    Remark { error_text, answered_by: (address != endpoint).then(|| address.to_string()) }
+    let answered_by = (address != endpoint).then(|| address.to_string());
+    Remark { error_text, answered_by, ..Remark::default() }
 }
 
 /// Outcome of an operation from the server's reply.

@@ -154,7 +154,8 @@ impl Judge<'_> {
         let workload = self.workload(&trial.plan).ok()?.filter(|_| !self.programs.are_given())?;
         let (plan, claim) = (&trial.plan, trial.claim.clone());
         let faults = FaultProfile::planned(&plan.schedule.faults);
-        let obligations = Judges::default().obligations(plan, claim, &workload, faults);
+        let obligations =
+            Judges::default().obligations((plan, &Default::default()), claim, &workload, faults);
         workload::window::window(obligations, self.window.operations, plan, &workload)
     }
 
@@ -316,7 +317,8 @@ impl Judge<'_> {
     ) -> Result<Vec<Finding>, Failure> {
         let Subject { trial, record, .. } = &*subject;
         let faults = FaultProfile::recorded(&record.faults);
-        let obligations = judges.obligations(&trial.plan, trial.claim.clone(), workload, faults);
+        let obligations =
+            judges.obligations((&trial.plan, record.test()), trial.claim.clone(), workload, faults);
         let disturbances = subject.folder.as_ref().and_then(RunFolder::disturbances);
         let circumstances = Circumstances::new(trial, disturbances.unwrap_or_default());
         let check = |record: &Record| obligations.check_run(record, &circumstances, budget);

@@ -139,7 +139,12 @@ impl PreparedTest {
 
     /// Checks that a run with these faults must pass.
     pub(crate) fn obligations(&self, faults: FaultProfile) -> Obligations {
-        let all = self.judges().obligations(&self.plan, self.claim(), &self.workload, faults);
+        let all = self.judges().obligations(
+            (&self.plan, self.test()),
+            self.claim(),
+            &self.workload,
+            faults,
+        );
         if self.is_blind { all.planted(false) } else { all }
     }
 

@@ -91,9 +91,10 @@ pub(super) fn schedule(
     if has_maelstrom_rules(plan) {
         fault_times::follow_maelstrom(&mut fitting, plan, &sources.settings.threshold);
     }
-    let needs_names = !fitting.test.own_faults().is_empty() || fitting.test.claims_disk_kinds();
+    let needs_names = !fitting.test.own_faults().is_empty() || fitting.test.claims_kinds();
     if plan.strict_claim || !needs_names {
         fitting.test.claimed.clear();
+        fitting.test.terms.minority_of = None;
     }
     if system.is_in_process() && (!plan.schedule.faults.is_empty() || plan.nemesis != "none") {
         return Err(usage(

@@ -1,6 +1,8 @@
 //! Nemeses from which a hunt draws its faults.
 
-use tribunal_history::{Claim, ClaimLevel, DiskFault, FaultFamily, OwnFault, PlannedKind, Random};
+use tribunal_history::{
+    Claim, ClaimLevel, DiskFault, FaultFamily, OwnFault, PlannedKind, Random, TestFile,
+};
 use tribunal_nemesis::{AimedSpec, ChangingMembers, NEMESES, NemesisInfo};
 
 use super::sizes;
@@ -90,6 +92,11 @@ impl Menu {
                 .flatten()
                 .any(|(stated, own)| stated.promise == level.promise && own.contains(&item.name)),
             Some(level) if item.info.family == FaultFamily::Disk => covers_kinds(test, level, item),
+            Some(level) if item.info.cuts_power_of_majority() => {
+                let claim = Claim { rungs: vec![level.clone()] };
+                let claim = test.test().claim_under(claim, &[TestFile::POWER_OF_MAJORITY]);
+                claim.rungs[0].faults.contains(&FaultFamily::Power)
+            }
             Some(level) => level.faults.contains(&item.info.family),
             None => false,
         };

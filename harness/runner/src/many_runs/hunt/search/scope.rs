@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::{DiskFault, FaultAim};
+use tribunal_history::{FaultAim, TestFile};
 use tribunal_reports::hunt::NotReached;
 
 use super::{Candidate, Search, sizes};
@@ -60,8 +60,8 @@ impl Scope {
                 search.without_faults(&candidate).ok()
             });
             let own = folder.iter().flat_map(|it| it.test_file(&test.plan).claimed);
-            // Gates know disk faults only by their family.
-            let own = own.flat_map(|it| it.1).filter(|it| !DiskFault::KINDS.contains(&&**it));
+            // Gates know kinds of faults only by their family.
+            let own = own.flat_map(|it| it.1).filter(|it| TestFile::is_own_name(it));
             scope.claimed.extend(own.map(Topic::Fault));
             for (level, stated) in test.claim().rungs.iter().enumerate() {
                 let families = stated

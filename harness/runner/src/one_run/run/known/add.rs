@@ -99,7 +99,12 @@ fn obligations(trial: &Trial, record: &Record) -> Option<Obligations> {
         record.test().own.is_empty() && trial.health_row(GateKind::JudgedInParts).is_none();
     let workload = crate::one_run::workload::of_stored(&trial.plan).filter(|_| is_plain)?;
     let faults = FaultProfile::recorded(&record.faults);
-    Some(Judges::default().obligations(&trial.plan, trial.claim.clone(), &workload, faults))
+    Some(Judges::default().obligations(
+        (&trial.plan, record.test()),
+        trial.claim.clone(),
+        &workload,
+        faults,
+    ))
 }
 
 fn entry(trial: &Trial, seen: &Signature, note: &str, may_hide_others: bool) -> KnownEntry {
