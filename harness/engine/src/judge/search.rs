@@ -61,11 +61,12 @@ impl Search<'_> {
         (all.collect(), is_complete)
     }
 
-    /// Result for the crashes that no gap explains, if one proves a bug. The checker has one
-    /// finding for all crashes, and that is about the first.
+    /// Result for the crashes that no gap or stall explains, if one proves a bug. The checker has
+    /// one finding for all crashes, and that is about the first.
     fn behind_explained_crash(&self, shown: &[Judged]) -> Option<(Vec<Judged>, bool)> {
         let is_explained = |(finding, standing): &Judged| {
-            finding.checker == NO_CRASH && *standing == Some(Standing::Doubted(Doubt::Gap))
+            finding.checker == NO_CRASH
+                && matches!(standing, Some(Standing::Doubted(Doubt::Gap | Doubt::Stall)))
         };
         if !shown.iter().any(is_explained) {
             return None;

@@ -9,7 +9,7 @@ use tribunal_history::{
 use super::allowance::{allowed_by, as_of};
 use super::behind::SetAside;
 use super::disturbances::{Disturbances, OF_BRIEF_HOLDS};
-use super::excuse::{ExcuseCause, Incident, ViolationClass};
+use super::excuse::{Excuse, ExcuseCause, Incident, ViolationClass};
 
 /// Facts about a run that its record lacks, and on which the meaning of a violation depends.
 #[derive(Clone, Debug, Default)]
@@ -17,6 +17,8 @@ pub struct Circumstances {
     pub(super) disturbances: Disturbances,
     /// Beginning of the final reads; `None` if the run did not complete them.
     pub(super) final_reads: Option<Nanos>,
+    /// End of the last heal; `None` if the run did not get there.
+    pub(super) healed: Option<Nanos>,
     /// Whether the run ended before it had waited for late writes.
     pub(super) is_cut_short: bool,
     /// Violations of the one checker behind which a search looks, as if the claim allowed them.
@@ -33,6 +35,7 @@ impl Circumstances {
             disturbances,
             is_cut_short,
             set_aside: Vec::new(),
+            healed: trial.phases.iter().find(|it| it.phase == Phase::Recovery).map(|it| it.began),
             final_reads: final_reads.map(|span| span.began),
         }
     }
@@ -124,13 +127,7 @@ impl Excuses<'_> {
         if follows(ExcuseCause::Gap) {
             return Standing::Doubted(Doubt::Gap);
         }
-        // A change stays on its way only if a held node hangs or gives up, and that would show.
-        let is_loss = promise == Some(Promise::NothingLost);
-        let is_exit = violation.anomaly == UNASKED_EXIT;
-        if follows(ExcuseCause::Hold)
-            && !(is_loss && self.held_nodes_serve())
-            && !(is_exit && incidents.iter().all(|exit| self.was_killed_after_holds(exit)))
-        {
+        if self.follows_from_hold((promise, violation), &incidents) {
             return Standing::Doubted(Doubt::Stall);
         }
         if follows(ExcuseCause::HungClient) {
@@ -153,35 +150,6 @@ impl Excuses<'_> {
         }
     }
 
-    /// Whether no node has crashed, and each node with a long hold has answered a final read.
-    fn held_nodes_serve(&self) -> bool {
-        let Record { history, node_events, log_matches, .. } = self.record;
-        let (Some(final_reads), calls) = (self.circumstances.final_reads, history.calls()) else {
-            return false;
-        };
-        let serves = |node| {
-            let mut last = calls.iter().filter(|it| it.invoked_at >= final_reads);
-            last.any(|it| it.node == Some(node) && it.result().is_some())
-        };
-        let has_crash = node_events.iter().any(|it| unasked_exit(it).is_some());
-        let stuck = self.circumstances.disturbances.stuck_nodes();
-        !has_crash && log_matches.is_empty() && stuck.keys().all(|node| node.is_some_and(serves))
-    }
-
-    /// Whether a kill lies between this exit and each long hold of its node. The process that
-    /// exited then never saw a stuck thread.
-    fn was_killed_after_holds(&self, exit: &Incident) -> bool {
-        let (Some(node), exited) = (exit.node, *exit.during.start()) else { return false };
-        let kills = self.record.node_events.iter().filter_map(|event| match event {
-            NodeEvent::State {
-                time, node: killed, state: NodeState::Down, asked: true, ..
-            } => (*killed == node && *time < exited).then_some(*time),
-            _ => None,
-        });
-        let disturbances = &self.circumstances.disturbances;
-        kills.max().is_some_and(|killed| !disturbances.may_be_stuck(node, killed..=exited))
-    }
-
     /// Incidents that a violation may stand for. Only crashes have a node, and only they and
     /// commands an exact time.
     fn incidents(
@@ -199,7 +167,8 @@ impl Excuses<'_> {
                 exits.filter(|exit| Some(*exit.during.start()) == violation.at).collect()
             }
             ViolationClass::Crash => {
-                self.record.log_matches.iter().map(|line| self.fatal_line(line)).collect()
+                // The finding is about the first line. The search behind it judges the others.
+                self.record.log_matches.first().map(|it| self.fatal_line(it)).into_iter().collect()
             }
             _ => Vec::new(),
         };
@@ -212,10 +181,25 @@ impl Excuses<'_> {
         Incident::fatal_line(line.node, times.get(&(line.file.clone(), line.line)).copied())
     }
 
-    /// The record without the crashes that an inexact call explains; `None` if it has none.
+    /// Whether an inexact call, a long hold or an unclaimed pause may have caused this crash.
+    fn explains_crash(&self, crash: &Incident, excuses: &[Excuse]) -> bool {
+        let is_pause_unclaimed = || {
+            let (claim, mut faults, _) = as_of(self.claim, self.record, None);
+            faults.hits_leader |= self.circumstances.disturbances.has_holds;
+            faults.insert(FaultFamily::Pause);
+            claim.rung(&faults).is_none()
+        };
+        excuses.iter().filter(|it| it.explains(crash)).any(|excuse| match excuse.cause {
+            ExcuseCause::Hold => !self.was_killed_after_holds(crash),
+            ExcuseCause::Stall => is_pause_unclaimed(),
+            _ => true,
+        })
+    }
+
+    /// The record without the crashes that a disturbance explains; `None` if it has none.
     pub(super) fn without_explained_crashes(&self) -> Option<Record> {
-        let excuses = &self.circumstances.disturbances.inexact_calls;
-        let is_explained = |crash: Incident| excuses.iter().any(|excuse| excuse.explains(&crash));
+        let excuses = self.circumstances.disturbances.excuses();
+        let is_explained = |crash: Incident| self.explains_crash(&crash, &excuses);
         let explains_exit = |event: &NodeEvent| unasked_exit(event).is_some_and(is_explained);
         let explains_line = |line: &LogMatch| is_explained(self.fatal_line(line));
         let Record { node_events, log_matches, .. } = self.record;
@@ -230,7 +214,7 @@ impl Excuses<'_> {
     }
 }
 
-fn unasked_exit(event: &NodeEvent) -> Option<Incident> {
+pub(super) fn unasked_exit(event: &NodeEvent) -> Option<Incident> {
     let NodeEvent::State { time, node, state: NodeState::Down, asked: false, .. } = event else {
         return None;
     };

@@ -2,6 +2,7 @@ mod claims;
 mod disks;
 mod earlier;
 mod hidden;
+mod holds;
 
 use tribunal_checkers::{Budget, Checker};
 use tribunal_history::{

@@ -44,7 +44,7 @@ impl RunFolder {
     #[doc(hidden)]
     pub fn disturbances(&self) -> Option<Disturbances> {
         let mut disturbances = self.stored_disturbances()?;
-        if !disturbances.inexact_calls.is_empty() {
+        if !disturbances.inexact_calls.is_empty() || disturbances.stall().is_some() {
             let lines = log_matches(self, Some(&self.fatal_texts())).into_iter();
             disturbances.line_times.extend(lines.filter_map(|found| {
                 let time = self.time_and_next_line(&found).0?;

@@ -85,8 +85,12 @@ fn listed(texts: impl ExactSizeIterator<Item = String>) -> String {
 fn pauses(held: &[HeldThread]) -> Vec<(Option<NodeId>, Nanos, Nanos)> {
     let pause = |(position, first): (usize, &HeldThread)| {
         let near = held[position..].iter().take_while(|it| it.began < first.began + Hold::WINDOW);
-        let sum = Nanos(near.clone().map(|it| it.lasted.0).sum());
-        let own = Nanos(near.filter(|it| it.node == first.node).map(|it| it.lasted.0).sum());
+        // A later hold that counts by itself must not count from this earlier time.
+        let below = |limit: Nanos| near.clone().skip(1).filter(move |it| it.lasted < limit);
+        let brief = below(Hold::BRIEF_MAX + Nanos(1));
+        let sum = first.lasted + Nanos(brief.map(|it| it.lasted.0).sum());
+        let own = below(Hold::WINDOW).filter(|it| it.node == first.node);
+        let own = first.lasted + Nanos(own.map(|it| it.lasted.0).sum());
         let is_pause = first.lasted > Hold::BRIEF_MAX || sum > Hold::BRIEF_SUM_MAX;
         is_pause.then_some((Some(first.node), first.began, own))
     };
@@ -112,6 +116,23 @@ mod tests {
         assert_eq!(first_pause(1, 0, 11), Some((500, 11)));
         assert_eq!(first_pause(50, 100, 10), None);
         assert_eq!(first_pause(11, 10, 10), Some((500, 110)));
+    }
+
+    #[test]
+    fn a_long_hold_does_not_count_from_an_earlier_one() {
+        let ms = Nanos::from_millis;
+        let pauses_of = |lengths: [u64; 2]| {
+            let held = [(0, lengths[0]), (900, lengths[1])].map(|(began, lasted)| HeldThread {
+                node: NodeId(1),
+                thread: 7,
+                place: "before fsync".into(),
+                began: ms(began),
+                lasted: ms(lasted),
+            });
+            Vec::from_iter(pauses(&held).into_iter().map(|it| (it.1, it.2)))
+        };
+        assert_eq!(pauses_of([5, 200]), [(ms(900), ms(200))]);
+        assert_eq!(pauses_of([20, 1_500]), [(ms(0), ms(20)), (ms(900), ms(1_500))]);
     }
 
     #[test]
