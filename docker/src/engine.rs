@@ -66,8 +66,6 @@ impl Engine {
     /// As [`Engine::connect`].
     pub async fn connect_to(host: &str) -> Result<Engine, ClusterError> {
         let docker = client(host)?;
-        let docker =
-            docker.negotiate_version().await.map_err(|error| cannot_reach(host, &error))?;
         let answer = docker.version().await.map_err(|error| cannot_reach(host, &error))?;
         let api = answer.api_version.unwrap_or_default();
         let is_podman = answer.components.iter().flatten().any(|it| it.name.starts_with("Podman"));
@@ -336,7 +334,7 @@ mod tests {
             "GET /containers/json?all=true&size=false\
              &filters=%7B%22label%22%3A%5B%22a%3Db%26c%22%5D%7D",
             "GET /images/json?all=false&filters=%7B%22label%22%3A%5B%22a%22%5D%7D\
-             &shared-size=false&digests=false&manifests=false",
+             &shared-size=false&digests=false&manifests=false&identity=false",
             "GET /networks?filters=%7B%22label%22%3A%5B%22a%22%5D%7D",
             "GET /networks",
         ];

@@ -1,5 +1,5 @@
-//! Lists the pages of the manual, so that the program embeds every Markdown file of `docs`, and
-//! tells the program whether it is optimised.
+//! Lists the pages of the manual, so that the program embeds every Markdown file of `docs`, tells
+//! the program whether it is optimised, and gives it a build id.
 //!
 //! `docs` in this folder is a link to that of the repository. `cargo package` packs only files
 //! below the crate's folder, and follows the link.
@@ -15,6 +15,10 @@ fn main() -> Result<(), String> {
     println!("cargo::rustc-check-cfg=cfg(unoptimised)");
     if env::var("OPT_LEVEL").is_ok_and(|level| level == "0") {
         println!("cargo::rustc-cfg=unoptimised");
+    }
+    // `replay` tells programs apart by this id, and only some compilers ask the linker for one.
+    if env::var("CARGO_CFG_TARGET_OS").is_ok_and(|system| system == "linux") {
+        println!("cargo::rustc-link-arg-bins=-Wl,--build-id");
     }
     list_pages()
 }

@@ -8,11 +8,11 @@ use std::task::{Context, Poll};
 
 use bollard::errors::Error;
 use bollard::{BollardRequest, ClientVersion};
-use hyper::Response;
 use hyper::body::Incoming;
 use hyper::client::conn::http1;
-use hyper::header::{HOST, HeaderValue, UPGRADE};
+use hyper::header::{CONTENT_TYPE, HOST, HeaderValue, UPGRADE};
 use hyper::http::uri::PathAndQuery;
+use hyper::{Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf, Take};
 use tokio::net::{TcpStream, UnixStream};
@@ -20,8 +20,7 @@ use tokio::net::{TcpStream, UnixStream};
 /// Largest size of an answer, with its head.
 const ANSWER_BYTES_MAX: u64 = 64 << 20;
 
-/// API of Docker 20.10. Up to it, the type of an answer does not say whether its output has frames,
-/// so `bollard` looks at the bytes. That is right for every engine.
+/// API of Docker 20.10, which `bollard` writes into each path.
 pub(super) const OLDEST_VERSION: ClientVersion =
     ClientVersion { major_version: 1, minor_version: 41 };
 
@@ -72,7 +71,16 @@ async fn exchange(
         *request.uri_mut() = path.parse()?;
     }
     request.headers_mut().insert(HOST, HeaderValue::from_static("localhost"));
-    Ok(sender.send_request(request).await?)
+    let is_log = request.uri().path().ends_with("/logs");
+    let mut answer = sender.send_request(request).await?;
+    // Our containers have no terminal, so their output has frames. Old engines do not say so, and
+    // `bollard` would then inspect the container, which fails for some of Podman's states.
+    if answer.status() == StatusCode::SWITCHING_PROTOCOLS || is_log && answer.status().is_success()
+    {
+        let framed = HeaderValue::from_static("application/vnd.docker.multiplexed-stream");
+        answer.headers_mut().insert(CONTENT_TYPE, framed);
+    }
+    Ok(answer)
 }
 
 /// Reader that fails at its limit, where [`Take`] alone would report the end of the answer.

@@ -143,7 +143,8 @@ fn a_program_may_give_up_after_many_tries_of_an_outside_address() {
 #[test]
 fn a_routine_refusal_excuses_nothing() {
     let Some(servers) = Servers::new() else { return };
-    for question in ["try_socket(socket.IPPROTO_MPTCP)", "ask_for_ring(256)"] {
+    // 262 is MPTCP, for which some builds of Python have no name.
+    for question in ["try_socket(262)", "ask_for_ring(256)"] {
         let script = at("n2", 0, &format!("start == 2 and ({question}, crash())"));
         servers.judge(&script, &kill(), 1).prints("refused: ");
     }

@@ -6,8 +6,9 @@ use crate::virtual_supervisor::{inside, python};
 
 #[test]
 fn many_reads_take_about_as_long_as_on_a_real_machine() {
-    let code = "import os, time
-file = os.memfd_create('log'); os.ftruncate(file, 1 << 20); began = time.monotonic()
+    let code = "import ctypes, os, time
+file = ctypes.CDLL(None).memfd_create(b'log', 0)
+os.ftruncate(file, 1 << 20); began = time.monotonic()
 while os.read(file, 32): pass
 print(time.monotonic() - began)";
     for seed in ["1", "2", "3"] {
@@ -21,7 +22,7 @@ print(time.monotonic() - began)";
 
 #[test]
 fn most_reads_of_a_file_do_not_stop() {
-    let code = "import os\nfile = os.memfd_create('log'); os.ftruncate(file, 20_000)\nwhile os.pread(file, 1, 0) and os.read(file, 1): pass";
+    let code = "import ctypes, os\nfile = ctypes.CDLL(None).memfd_create(b'log', 0); os.ftruncate(file, 20_000)\nwhile os.pread(file, 1, 0) and os.read(file, 1): pass";
     let Some((_, ending)) = python(code) else { return };
     let stops: u64 = ending.usage.iter().map(|it| it.calls).sum();
     // Another C library may have instructions that no patch knows.
@@ -52,7 +53,7 @@ fn questions_about_many_files_are_work() {
 
 #[test]
 fn the_rests_of_a_thread_that_polls_are_recorded() {
-    let file = "file = os.memfd_create('log')";
+    let file = "import ctypes; file = ctypes.CDLL(None).memfd_create(b'log', 0)";
     for (question, cause) in [
         ("os.read(file, 1)", DelayCause::Polling),
         ("os.access('/none', os.R_OK)", DelayCause::Polling),

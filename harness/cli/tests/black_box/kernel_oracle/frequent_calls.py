@@ -18,6 +18,11 @@ ROOM = ctypes.create_string_buffer(9000)
 CHANCE = random.Random(1)
 
 
+def memory_file(name: bytes) -> int:
+    """Some builds of Python lack `os.memfd_create`."""
+    return int(ctypes.CDLL(None).memfd_create(name, 1))
+
+
 def named(result: int) -> object:
     return result if result >= 0 else errno.errorcode[ctypes.get_errno()]
 
@@ -75,7 +80,7 @@ def keep_flags() -> None:
         ctypes.c_int, ctypes.c_int, ctypes.c_char_p, ctypes.c_long, ctypes.c_long
     )
     write = kind(ctypes.addressof(ctypes.c_char.from_buffer(code)))
-    for file in (os.memfd_create("flags"), connection()[0], -1):
+    for file in (memory_file(b"flags"), connection()[0], -1):
         print([write(file, b"a", 1, value) for value in [0, 1, 2, -(1 << 63)] * 15])
 
 
@@ -89,7 +94,7 @@ def write_to_closed_pipes() -> None:
 
 def reuse_descriptors() -> None:
     for _ in range(40):
-        file = os.memfd_create("old")
+        file = memory_file(b"old")
         os.write(file, b"old")
         os.close(file)
         reader, writer = os.pipe2(os.O_NONBLOCK)
