@@ -127,10 +127,12 @@ jobs:
       fail-fast: false
       matrix:
         folder:
+          - cassandra
           - consul
           - etcd-lock
           - etcd-membership
           - etcd-upgrade
+          - kafka
           - mongodb
           - mongodb-sharded
           - postgresql-12

@@ -75,7 +75,7 @@ pub fn judge_of(object: Object, promise: Promise) -> Option<Box<dyn Checker>> {
         }
         (Promise::NothingLost, Object::Counter) => Box::new(PnCounter::with(FinalReads::OfRun)),
         // Clients poll from any offset, as if they were in a consumer group.
-        (Promise::NothingLost, Object::Log) => Box::new(accounting::Log::subscribed()),
+        (Promise::NothingLost, Object::Log) => Box::new(accounting::Log::of_run()),
         (
             Promise::NothingInvented,
             Object::Register | Object::Map | Object::Queue | Object::Set | Object::Log,

@@ -37,6 +37,10 @@ impl FinalPolls {
                 is_polled.entry(done.value.clone()).or_insert(false);
             }
             (Function::Poll, _) => {
+                // Retention may have removed any message whose offset is unknown.
+                if log_start(result).is_some() {
+                    is_polled.values_mut().for_each(|it| *it = true);
+                }
                 is_polled.extend(messages(result).map(|(_, message)| (message.clone(), true)));
             }
             _ => {}
@@ -50,6 +54,7 @@ impl FinalPolls {
             Some((Value::Int(from), _most)) => *from,
             _ => 0,
         };
+        let from = log_start(result).map_or(from, |start| start.max(from));
         let polled: BTreeSet<i64> = messages(result).map(|(offset, _)| offset).collect();
         // A node that ignores the offset returns earlier messages, forever.
         let last = polled.last().copied().filter(|last| *last >= from);
@@ -67,11 +72,19 @@ impl FinalPolls {
     }
 }
 
+/// Offset at which the log now begins, if the result of a poll says so by `[offset, null]`.
+fn log_start(result: &Value) -> Option<i64> {
+    match result.as_array()?.first()?.as_pair()? {
+        (Value::Int(offset), Value::Nil) => Some(*offset),
+        _ => None,
+    }
+}
+
 /// Offsets and messages in the result of a poll.
 pub(crate) fn messages(result: &Value) -> impl Iterator<Item = (i64, &Value)> {
     let entries = if let Value::List(entries) = result { &entries[..] } else { &[] };
     entries.iter().filter_map(|entry| match entry.as_pair() {
-        Some((Value::Int(offset), message)) => Some((*offset, message)),
+        Some((Value::Int(offset), message)) if !message.is_nil() => Some((*offset, message)),
         _ => None,
     })
 }
@@ -79,6 +92,19 @@ pub(crate) fn messages(result: &Value) -> impl Iterator<Item = (i64, &Value)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_final_poll_does_not_wait_for_removed_messages() {
+        let mut polls = FinalPolls::default();
+        for offset in [0, 1] {
+            let send = Operation::new(Function::Send, 3, Value::Int(9 + offset));
+            polls.completed(0, 3, &send, &Outcome::Ok(Value::Int(offset)));
+        }
+        let poll = Operation::new(Function::Poll, 3, Value::Nil);
+        let next = |result| polls.next_part(&poll, &Value::from_json(result).unwrap());
+        assert_eq!(next("[[1,null]]"), Some(poll.clone()));
+        assert_eq!(next("[[2,null]]"), None);
+    }
 
     #[test]
     fn a_final_poll_waits_for_sends_and_their_messages() {

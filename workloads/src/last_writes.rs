@@ -206,6 +206,10 @@ impl Generator for LastWrites {
         Some(self.keys.get(&read.key).is_some_and(|key| key.was_outdated))
     }
 
+    fn is_on_single_key(&self, operation: &Operation) -> bool {
+        self.singles.as_ref().is_some_and(|it| it.keys.contains(&operation.key))
+    }
+
     fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {
         self.inner.next_part(read, result)
     }

@@ -230,10 +230,13 @@ impl Account for NothingInvented {
                     elements.iter().for_each(|it| note(*it, written.values.contains(it)));
                 }
                 Shown::Messages(messages) => {
-                    for message in messages {
+                    for (place, message) in messages.iter().enumerate() {
                         let malformed = || key_calls.bad_result(call, MESSAGES);
                         let (_offset, value) = values.pair(*message).ok_or_else(malformed)?;
-                        note(value, written.values.contains(&value));
+                        // A first entry without a message says where the log begins.
+                        if place > 0 || !value.is_nil() {
+                            note(value, written.values.contains(&value));
+                        }
                     }
                 }
             }

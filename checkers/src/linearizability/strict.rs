@@ -52,7 +52,7 @@ impl StrictlyLinearizable {
             given_up += key.given_up.len() as u64;
             cost.states += key.states;
             match answer {
-                Answer::Strict | Answer::NotLinearizable => {}
+                Answer::Strict => {}
                 Answer::Undecided => _ = undecided.get_or_insert(name),
                 Answer::Late(cases) => return text::violation(history, &name, &key, &cases, cost),
             }
@@ -104,6 +104,7 @@ impl Checker for StrictlyLinearizable {
         match self.finding(&record.history, budget) {
             found if found.verdict == Verdict::Invalid || plain == Verdict::Valid => vec![found],
             _ if self.is_alone => self.linearizable.check(record, budget),
+            found if (found.verdict, plain) == (Verdict::Unknown, Verdict::Invalid) => vec![found],
             _ => Vec::new(),
         }
     }

@@ -63,13 +63,15 @@ pub(super) const OFFSETS: &[Form] =
     &[form("send", Any, Number), form("poll", Any, Pairs), form("read", Any, Pairs)];
 
 const LOG_STEPS: Shape = Steps(&["send", "poll"]);
+const TXN_STEPS: Shape = Steps(&["send", "poll", "commit", "wait", "abort"]);
 
 pub(super) const LOG: &[Form] = &[
     form("send", Element, Placed),
     form("send", LOG_STEPS, LOG_STEPS),
     form("poll", Any, Pairs),
     form("poll", LOG_STEPS, LOG_STEPS),
-    form("txn", LOG_STEPS, LOG_STEPS),
+    form("txn", TXN_STEPS, TXN_STEPS),
+    form("send-many", LOG_STEPS, LOG_STEPS),
     form("assign", List, Any),
     form("subscribe", Any, Any),
     form("commit", Pairs, Any),

@@ -96,8 +96,16 @@ fn the_error_for_an_invalid_setting_lists_the_valid_ones() {
 
 #[test]
 fn functions_are_spelled_as_in_histories() {
-    const FOREIGN: [&str; 7] =
-        ["assign", "subscribe", "commit", "committed", "crash", "debug-topic-partitions", "echo"];
+    const FOREIGN: [&str; 8] = [
+        "send-many",
+        "assign",
+        "subscribe",
+        "commit",
+        "committed",
+        "crash",
+        "debug-topic-partitions",
+        "echo",
+    ];
     let forms = CHECKERS.iter().flat_map(|named| named.operations);
     for Form { function, .. } in forms {
         let is_known = Function::from_name(function).is_some() || FOREIGN.contains(function);

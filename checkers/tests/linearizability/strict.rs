@@ -2,7 +2,7 @@
 
 use tribunal_checkers::{Budget, Checker, StrictlyLinearizable};
 use tribunal_history::{
-    Call, Completion, EventKind, History, Object, Random, Record, Seed, Value, Verdict,
+    Call, Completion, EventKind, Function, History, Object, Random, Record, Seed, Value, Verdict,
 };
 use tribunal_sampling::sample;
 
@@ -34,9 +34,11 @@ fn has_order(history: &History, left: &[(Call, u32)], state: &Value, now: u32) -
         let (call, end) = rest.remove(place);
         let now = now.max(call.invoked);
         let (next, truth) = sequential(state, call.function, &history.value(call.argument));
+        let seen = |answer: Value| answer.as_pair().map(|(seen, _)| seen.clone()).unwrap_or(answer);
+        let is_write = call.function == Function::Write;
         now < end
             && rest.iter().all(|it| now < it.1 || !must_happen(it))
-            && call.result().is_none_or(|result| history.value(result) == truth)
+            && call.result().is_none_or(|it| is_write || seen(history.value(it)) == seen(truth))
             && has_order(history, &rest, &next, now)
     })
 }
@@ -94,6 +96,15 @@ fn the_counterexample_refutes_both_fates_of_the_write() {
         "  if A never took effect, no order explains C (value from nowhere): a contradiction",
     ];
     assert_eq!(witness.argument(), expected);
+}
+
+#[test]
+fn a_stale_read_of_the_same_key_hides_no_late_write() {
+    let stale = "5 invoke write@3 1\n5 ok write@3 1\n5 invoke write@3 nil\n5 ok write@3 nil\n\
+                 5 invoke read@3\n5 ok read@3 1\n";
+    let checker = StrictlyLinearizable::of_late_writes(Object::Register).unwrap();
+    let found = checker.check(&record(&format!("{stale}{LATE_WRITE}")), &Budget::DEFAULT);
+    assert_eq!(Vec::from_iter(found.iter().map(|it| &*it.anomaly)), ["late write"]);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Inputs of a run: its plan, the nodes of the system and what it claims.
 
+pub(crate) mod broker_feature;
 pub(crate) mod bugs;
 pub(crate) mod claim;
 pub(crate) mod hold;

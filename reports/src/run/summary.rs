@@ -276,7 +276,12 @@ impl Summary {
         let is_wide =
             |nodes| topology.quorums().iter().any(|it| it.votes && it.has_quorum_in(nodes));
         let is_narrow = !cuts.is_empty() && !cuts.iter().any(|it| is_wide(&it.nodes));
-        if is_narrow && self.run_status == RunStatus::Valid && trial.plan.cluster != "sim" {
+        let may_be_wide = record.test().terms.minority_of.is_none();
+        if is_narrow
+            && may_be_wide
+            && self.run_status == RunStatus::Valid
+            && trial.plan.cluster != "sim"
+        {
             let text = "No power cut took a majority, so other copies can hide a missing sync; \
                         --nemesis power:all tests that.";
             self.paragraph.push(text.into());

@@ -50,6 +50,7 @@ const RULES: &[(&str, &str)] = &[
     ("pn-counter", "each final read is a possible sum of the additions"),
     ("pram", "each client sees the writes of every other client in order"),
     ("progress", "after the last heal every node serves requests again"),
+    ("strictly-linearizable", "a change that its server gave up does not take effect later"),
     ("regular", "a read returns the last write that ended, or a concurrent one"),
     ("rights", "a client can do only what its certificate allows"),
     ("sequential-consistency", "all operations have one order that keeps the order of each client"),

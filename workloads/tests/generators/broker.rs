@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use tribunal_checkers::Budget;
 use tribunal_history::{
-    ErrorClass, Finding, Function, History, Nanos, NodeId, Operation, Outcome, ProcessId, Promise,
-    Random, Record, Seed, Value, Verdict,
+    BrokerFeature, ErrorClass, Finding, Function, History, Nanos, NodeId, Operation, Outcome,
+    ProcessId, Promise, Random, Record, Seed, Value, Verdict,
 };
 use tribunal_workloads::{GeneratorOptions, find};
 
@@ -29,6 +29,14 @@ enum Defect {
     ForgetsCommits,
     /// They are gone in the middle of the load, and later commits work.
     ForgetsCommitsOnce,
+    /// Transactions that the client aborts stay in the log, as with `read_uncommitted`.
+    IgnoresAborts,
+    /// They still commit their offsets.
+    CommitsAborted,
+    /// Sends in flight change places.
+    Reorders,
+    /// A consumer outside the group gets a message again.
+    Rewinds,
 }
 
 struct Broker {
@@ -38,6 +46,8 @@ struct Broker {
     /// For each partition, the next offset that the group gets, and its last committed one.
     positions: BTreeMap<i64, i64>,
     committed: BTreeMap<i64, i64>,
+    /// Positions of the threads that have left the group.
+    assigned: BTreeMap<u32, BTreeMap<i64, i64>>,
 }
 
 fn list(items: impl IntoIterator<Item = Value>) -> Value {
@@ -88,6 +98,46 @@ impl Broker {
         list([Value::pair(Value::Int(partition), list(messages))])
     }
 
+    fn commit(&mut self, offsets: &Value) {
+        let offsets = items(offsets).iter().filter_map(Value::as_pair);
+        self.committed.extend(offsets.map(|(key, offset)| (number(key), number(offset))));
+    }
+
+    fn step(&mut self, step: &Value) -> Value {
+        match items(step) {
+            [name, partition, it] => {
+                list([name.clone(), partition.clone(), self.send(partition, it)])
+            }
+            [name] if name.as_text() == Some("poll") => Value::pair(name.clone(), self.poll()),
+            parts => {
+                parts.iter().for_each(|offsets| self.commit(offsets));
+                step.clone()
+            }
+        }
+    }
+
+    /// Performs an operation with the thread's own positions, if it has left the group.
+    fn perform_for(&mut self, thread: u32, operation: &Operation) -> Outcome {
+        let mut own = self.assigned.remove(&thread);
+        match operation.function.as_str() {
+            "assign" => {
+                let committed = self.committed.iter().map(|(key, at)| (*key, at + 1));
+                self.assigned.insert(thread, committed.collect());
+                return Outcome::Ok(operation.value.clone());
+            }
+            "subscribe" => own = None,
+            _ => {}
+        }
+        let Some(mut own) = own else { return self.perform(operation) };
+        if self.defect == Some(Defect::Rewinds) {
+            own.clear();
+        }
+        let of_group = std::mem::replace(&mut self.positions, own);
+        let outcome = self.perform(operation);
+        self.assigned.insert(thread, std::mem::replace(&mut self.positions, of_group));
+        outcome
+    }
+
     fn perform(&mut self, Operation { function, key, value }: &Operation) -> Outcome {
         if self.has(Defect::Truncates) {
             self.partitions.values_mut().for_each(|log| drop(log.pop()));
@@ -96,26 +146,35 @@ impl Broker {
             "send" => self.send(key, value),
             "poll" if key.is_nil() => self.poll(),
             "poll" => list(self.messages(number(key), items(value).first().map_or(0, number), 50)),
+            "send-many" if self.has(Defect::Reorders) => {
+                let answers: Vec<_> = items(value).iter().rev().map(|it| self.step(it)).collect();
+                list(answers.into_iter().rev())
+            }
+            "send-many" => list(items(value).iter().map(|it| self.step(it))),
             "txn" => {
                 let before = (self.partitions.clone(), self.positions.clone());
-                let step = |step: &Value| match items(step) {
-                    [name, partition, it] => {
-                        list([name.clone(), partition.clone(), self.send(partition, it)])
-                    }
-                    parts => Value::pair(parts[0].clone(), self.poll()),
+                let committed = self.committed.clone();
+                // The poll comes first, so that it does not see the transaction's own messages.
+                let poll = list([Value::text("poll")]);
+                let polled = items(value).contains(&poll).then(|| self.step(&poll));
+                let result = |it: &Value| {
+                    polled.clone().filter(|_| *it == poll).unwrap_or_else(|| self.step(it))
                 };
-                let steps = list(items(value).iter().map(step));
-                if !self.random.chance(1, 4) {
+                let steps = list(items(value).iter().map(result));
+                let aborts = items(value).contains(&list([Value::text("abort")]));
+                if !aborts && !self.random.chance(1, 4) {
                     return Outcome::Ok(steps);
                 }
-                if !self.has(Defect::KeepsAborted) {
+                if !(self.has(Defect::KeepsAborted) || aborts && self.has(Defect::IgnoresAborts)) {
                     (self.partitions, self.positions) = before;
+                }
+                if self.defect != Some(Defect::CommitsAborted) {
+                    self.committed = committed;
                 }
                 return Outcome::Fail(ErrorClass::Rejected);
             }
             "commit" => {
-                let offsets = items(value).iter().filter_map(Value::as_pair);
-                self.committed.extend(offsets.map(|(key, offset)| (number(key), number(offset))));
+                self.commit(value);
                 value.clone()
             }
             "committed" => {
@@ -132,11 +191,16 @@ impl Broker {
 
 /// Finding for 3,000 operations of five clients, of which some lose their answers.
 fn finding(defect: Option<Defect>, seed: u64) -> Finding {
+    finding_with(&[], defect, seed)
+}
+
+fn finding_with(features: &[BrokerFeature], defect: Option<Defect>, seed: u64) -> Finding {
     let workload = find("broker").unwrap();
     let mut generator = (workload.generator)(&GeneratorOptions::new(Seed(seed), 5));
-    let (partitions, positions, committed) = Default::default();
+    generator.use_features(features, Nanos::from_secs(1));
+    let (partitions, positions, committed, assigned) = Default::default();
     let mut broker =
-        Broker { defect, random: Seed(seed).random(), partitions, positions, committed };
+        Broker { defect, random: Seed(seed).random(), partitions, positions, committed, assigned };
     let (mut history, mut processes) = (History::new(), [0, 1, 2, 3, 4]);
     let mut run = |thread: u32, operation: &Operation, may_crash: bool| {
         let forgets_now = history.len() >= 3_000 && operation.function == Function::Send;
@@ -149,7 +213,7 @@ fn finding(defect: Option<Defect>, seed: u64) -> Finding {
         let process = &mut processes[thread as usize];
         history.invoke(Nanos::ZERO, ProcessId(*process), None, operation).unwrap();
         let (outcome, crashes) =
-            (broker.perform(operation), may_crash && broker.random.chance(1, 40));
+            (broker.perform_for(thread, operation), may_crash && broker.random.chance(1, 40));
         let outcome = if crashes { Outcome::Info(ErrorClass::Timeout) } else { outcome };
         history.complete(Nanos::ZERO, ProcessId(*process), &outcome).unwrap();
         *process += if crashes { 5 } else { 0 };
@@ -186,6 +250,26 @@ fn a_correct_broker_is_valid_and_each_defect_is_found() {
             (Defect::Jumps, "group skip"),
         ] {
             assert_eq!(finding(Some(defect), seed).anomaly, anomaly, "{defect:?}");
+        }
+    }
+}
+
+#[test]
+fn each_optional_part_finds_a_defect_that_others_miss() {
+    use BrokerFeature::{Abort, Assign, SendMany, TxnCommit};
+    let all = BrokerFeature::ALL.map(|(feature, _)| feature);
+    for seed in 0..4 {
+        let correct = finding_with(&all, None, seed);
+        assert_eq!(correct.verdict, Verdict::Valid, "{correct:#?}");
+        for (feature, defect, anomaly) in [
+            (Abort, Defect::IgnoresAborts, "aborted read"),
+            (TxnCommit, Defect::CommitsAborted, "committed offset ahead"),
+            (SendMany, Defect::Reorders, "internal nonmonotonic send"),
+            (Assign, Defect::Rewinds, "nonmonotonic poll"),
+        ] {
+            assert_eq!(finding_with(&all, Some(defect), seed).anomaly, anomaly, "{defect:?}");
+            let others: Vec<_> = all.into_iter().filter(|it| *it != feature).collect();
+            assert_eq!(finding_with(&others, Some(defect), seed).verdict, Verdict::Valid);
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::{Call, Value};
+use tribunal_history::{Call, Value, ValueId};
 
 use super::class::{Case, Class, Tallies};
 use super::slots::Slots;
@@ -23,6 +23,22 @@ pub(super) struct Committed {
 }
 
 impl Steps<'_> {
+    /// Reads the offsets of the step `commit` of a transaction.
+    pub(super) fn read_commit_step(
+        &mut self,
+        (number, call): (u32, &Call),
+        list: Option<&ValueId>,
+    ) -> Result<(), UnknownReason> {
+        let wanted = "a step [\"commit\" [[partition offset] …]]";
+        let offsets = list.and_then(|list| self.offsets_in(*list));
+        let offsets = offsets.ok_or_else(|| self.key_calls.bad_argument(call, wanted))?;
+        for (name, offset) in offsets.into_iter().filter(|_| !is_fail(call)) {
+            let partition = self.partition(name)?;
+            self.committed.push(Committed { call: number, partition, offset, is_listed: false });
+        }
+        Ok(())
+    }
+
     /// Reads a `commit`, or with `is_listed` a `committed`.
     pub(super) fn read_committed(
         &mut self,
@@ -56,8 +72,11 @@ impl Steps<'_> {
 }
 
 /// Counts the listed offsets from which a consumer would skip a message that nobody has committed,
-/// and those that are older than an acknowledged commit. O(n log n).
-pub(super) fn judge_committed(steps: &Steps<'_>, slots: &Slots, tallies: &mut Tallies) {
+/// and those that are older than an acknowledged commit. Returns the calls of unknown outcome
+/// without whose commits a listed offset would be of the first kind. O(n log n).
+pub(super) fn judge_committed(steps: &Steps<'_>, slots: &Slots, tallies: &mut Tallies) -> Vec<u32> {
+    // For each partition, the second highest commit that has begun.
+    let (mut second, mut needed) = (vec![None; steps.partitions.len()], Vec::new());
     let mut events = Vec::new();
     for it in &steps.committed {
         let call = steps.call(it.call);
@@ -70,22 +89,30 @@ pub(super) fn judge_committed(steps: &Steps<'_>, slots: &Slots, tallies: &mut Ta
     for (_, is_end, &Committed { call, partition, offset, is_listed }) in events {
         let (begun, acknowledged) = &mut highest[partition as usize];
         match (is_listed, is_end) {
-            (false, false) => *begun = Some((offset, call)).max(*begun),
+            (false, false) => {
+                let lower = Some((offset, call)).min(*begun);
+                second[partition as usize] = lower.max(second[partition as usize]);
+                *begun = Some((offset, call)).max(*begun);
+            }
             (false, true) => *acknowledged = offset.max(*acknowledged),
             (true, false) if offset < *acknowledged => tallies.add(Class::CommittedBehind),
             (true, false) => {}
             (true, true) => {
-                let next = begun.map_or(i64::MIN, |(offset, _)| offset.saturating_add(1));
-                if let Some(slot) =
+                let skipped = |commit: Option<(i64, u32)>| {
+                    let next = commit.map_or(i64::MIN, |(offset, _)| offset.saturating_add(1));
                     slots.first_from(partition, next).filter(|it| it.offset < offset)
-                {
+                };
+                if let Some(slot) = skipped(*begun) {
                     let case =
                         Case::Ahead { offset, commit: *begun, skipped: slot.sighting(steps) };
                     tallies.enter(Class::CommittedAhead, partition, call, case);
+                } else if skipped(second[partition as usize]).is_some() {
+                    needed.extend(begun.map(|it| it.1).filter(|it| !is_ok(steps.call(*it))));
                 }
             }
         }
     }
+    needed
 }
 
 /// Partitions whose last list is below every commit that can be in force, each with the call of

@@ -29,6 +29,8 @@ pub(super) struct Contents {
     pub order: Vec<u32>,
     /// Sends that committed and that no poll returned or had to return.
     pub unseen: Vec<u32>,
+    /// Number of further such sends, which retention may have removed.
+    pub removed: u64,
     pub tallies: Tallies,
 }
 
@@ -38,11 +40,12 @@ impl Contents {
     pub(super) fn of(facts: Facts<'_>, senders: &Senders, mut tallies: Tallies) -> Contents {
         let steps = facts.steps;
         let mut is_committed: Vec<bool> = steps.key_calls.calls.iter().map(is_ok).collect();
+        facts.slots.listed_calls.iter().for_each(|call| is_committed[*call as usize] = true);
         let mut offsets: Vec<Option<i64>> = vec![None; steps.sends.len()];
         let mut is_polled = vec![false; steps.sends.len()];
         for (slot, send) in facts.slots.all.iter().zip(&senders.of_slot) {
             let Some(sent) = steps.sends.get(*send as usize) else { continue };
-            is_committed[sent.call as usize] = true;
+            is_committed[sent.call as usize] |= steps.is_atomic(sent.call);
             offsets[*send as usize] = Some(slot.offset);
             is_polled[*send as usize] = slot.poll != NONE;
             if let Some(offset) = sent.offset.filter(|offset| *offset != slot.offset) {
@@ -53,15 +56,21 @@ impl Contents {
         }
         let is_missing = |send: &u32| {
             let at = *send as usize;
-            is_committed[steps.sends[at].call as usize] && !is_polled[at] && !senders.is_pending[at]
+            let sent = &steps.sends[at];
+            (is_committed[sent.call as usize] || steps.is_acknowledged(sent))
+                && !is_polled[at]
+                && !senders.is_pending[at]
         };
         let unseen: Vec<u32> = (0..steps.sends.len() as u32).filter(is_missing).collect();
         let order = commit_order(facts, &senders.of_slot, &mut tallies);
         let senders = senders.of_slot.clone();
-        let mut contents = Contents { senders, offsets, order, unseen, tallies };
+        let mut contents = Contents { senders, offsets, order, unseen, removed: 0, tallies };
         let reported = contents.place_reported(facts);
         let neighbours = contents.order_sends(facts);
         contents.find_losses(facts, &neighbours, &reported);
+        let unseen = contents.unseen.len();
+        contents.unseen.retain(|send| !steps.may_be_removed(&steps.sends[*send as usize]));
+        contents.removed = (unseen - contents.unseen.len()) as u64;
         contents
     }
 

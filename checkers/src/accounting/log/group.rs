@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::ValueId;
 
+use super::aborts::has_step;
 use super::class::{Case, Class, Tallies};
 use super::slots::Slots;
 use super::steps::{Move, NONE, Origin, Steps};
@@ -25,6 +26,8 @@ pub(super) struct Group {
 struct Delivery {
     /// End and call of the first poll of a member that returned it.
     member: (u32, u32),
+    /// Whether such a poll counts as a delivery, unlike one whose transaction was aborted.
+    is_received: bool,
     /// First invocation of another poll from a position that returned it. Such a consumer may
     /// share the group's offsets.
     outsider: u32,
@@ -55,11 +58,14 @@ pub(super) fn judge_group(steps: &Steps<'_>, slots: &Slots, tallies: &mut Tallie
         }
         committed = committed.min(delivery.commit);
         let ((deadline, _), _) = passed;
-        if delivery.member.0 != NONE {
+        if delivery.is_received {
             passed = passed.min((delivery.member, slot.offset));
         } else if deadline == NONE {
             unreached += 1;
-        } else if committed.min(delivery.outsider) > deadline && slot.poll != NONE {
+        } else if committed.min(delivery.outsider) > deadline
+            && slot.poll != NONE
+            && slot.offset >= steps.kept_from(slot.partition)
+        {
             // A message that nobody polled is lost or unseen instead.
             gaps.push(Gap { slot: at, passed });
         }
@@ -71,27 +77,33 @@ pub(super) fn judge_group(steps: &Steps<'_>, slots: &Slots, tallies: &mut Tallie
 
 /// Calls that poll for the group.
 fn member_polls(steps: &Steps<'_>) -> BTreeSet<u32> {
-    let (mut members, mut moves) = (BTreeSet::new(), steps.moves.iter().peekable());
+    // For each process that has said so, whether it is in the group.
+    let (mut members, mut moves) = (BTreeMap::new(), steps.moves.iter().peekable());
     let is_of_member = |poll: &u32| {
         while let Some((call, step)) = moves.next_if(|(call, _)| call < poll) {
             match step {
-                Move::Subscribe => _ = members.insert(steps.call(*call).process),
-                Move::Assign(_) => _ = members.remove(&steps.call(*call).process),
+                Move::Subscribe => _ = members.insert(steps.call(*call).process, true),
+                Move::Assign(_) => _ = members.insert(steps.call(*call).process, false),
                 _ => {}
             }
         }
-        steps.rules.subscribed || members.contains(&steps.call(*poll).process)
+        let is_member = members.get(&steps.call(*poll).process).copied();
+        is_member == Some(true) || steps.rules.presumes_group(is_member == Some(false))
     };
     steps.consuming.iter().copied().filter(is_of_member).collect()
 }
 
 fn deliveries(steps: &Steps<'_>, slots: &Slots, member_polls: &BTreeSet<u32>) -> Vec<Delivery> {
-    let none = Delivery { member: (NONE, NONE), outsider: NONE, commit: NONE };
+    let none = Delivery { member: (NONE, NONE), is_received: false, outsider: NONE, commit: NONE };
     let mut all = vec![none; slots.all.len()];
     for (call, batch) in steps.batches().filter(|(_, it)| it.origin == Origin::Position) {
-        let is_member = member_polls.contains(&call);
+        let (is_member, poll) = (member_polls.contains(&call), steps.call(call));
+        let is_undone = is_fail(poll)
+            && !steps.ended_unsure(poll)
+            && (steps.rules.is_of_run || has_step(steps.key_calls, poll, "abort"));
         for slot in &slots.of_polled[batch.messages.clone()] {
             let it = &mut all[*slot as usize];
+            it.is_received |= is_member && !is_undone;
             match is_member {
                 true => it.member = it.member.min((steps.ended[call as usize], call)),
                 false => it.outsider = it.outsider.min(steps.call(call).invoked),

@@ -1,5 +1,6 @@
 //! The checker `log`: a partitioned log keeps each message at one offset, and delivers it.
 
+mod aborts;
 mod class;
 mod commit_order;
 mod committed_offsets;
@@ -7,6 +8,7 @@ mod contents;
 mod group;
 mod overdue;
 mod replay;
+mod retention;
 mod senders;
 mod slots;
 mod steps;
@@ -67,6 +69,8 @@ use crate::{Budget, Checker};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Log {
     subscribed: bool,
+    /// [`Rules::is_of_run`].
+    is_of_run: bool,
     /// [`Rules::resumes`]; `None` if the user did not say.
     resumes: Option<bool>,
     /// Classes that count as violations; `None` for all.
@@ -80,21 +84,42 @@ pub struct Log {
 struct Rules {
     /// Whether all processes are in consumer groups.
     subscribed: bool,
+    /// Whether the clients are those of a run. They leave the group by `assign`, and must poll the
+    /// messages of a failed transaction again.
+    is_of_run: bool,
     /// Whether a poll with a key and no offset begins at the position of its process.
     resumes: bool,
+}
+
+impl Rules {
+    /// Whether a process counts as a member of a group without a `subscribe`.
+    const fn presumes_group(self, is_assigned: bool) -> bool {
+        self.subscribed && !(self.is_of_run && is_assigned)
+    }
 }
 
 impl Log {
     /// Checker which expects that a poll of all partitions continues from the last positions of its
     /// process, unless an operation such as `subscribe` moves them.
     pub const fn new() -> Log {
-        Log { subscribed: false, resumes: None, wanted: None, awaited_since: None }
+        Log {
+            subscribed: false,
+            is_of_run: false,
+            resumes: None,
+            wanted: None,
+            awaited_since: None,
+        }
     }
 
     /// Checker for processes that all belong to consumer groups, which may move their positions at
     /// any time. A poll of one partition still begins where it asks to.
     pub const fn subscribed() -> Log {
-        Log { subscribed: true, resumes: None, wanted: None, awaited_since: None }
+        Log { subscribed: true, ..Log::new() }
+    }
+
+    /// Checker for the clients of a run, which are in a group unless they have left it by `assign`.
+    pub(crate) const fn of_run() -> Log {
+        Log { is_of_run: true, ..Log::subscribed() }
     }
 
     /// Loss of a message or a commit that the nodes had to serve from `since` on, and for which a
@@ -151,7 +176,11 @@ impl Account for Log {
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
-        let rules = Rules { subscribed: self.subscribed, resumes: self.resumes == Some(true) };
+        let amended = aborts::as_failures(key_calls);
+        let key_calls =
+            KeyCalls { calls: amended.as_deref().unwrap_or(key_calls.calls), ..key_calls };
+        let Log { subscribed, is_of_run, .. } = *self;
+        let rules = Rules { subscribed, is_of_run, resumes: self.resumes == Some(true) };
         let steps = Steps::read(key_calls, rules)?;
         let result = judge_steps(&steps, self)?;
         if result.verdict != Verdict::Invalid || self.resumes.is_some() || !may_resume(&steps) {
@@ -173,9 +202,9 @@ impl Account for Log {
 fn judge_steps(steps: &Steps<'_>, checker: &Log) -> Result<KeyResult, UnknownReason> {
     let Log { wanted, awaited_since, .. } = *checker;
     let mut tallies = Tallies::default();
-    let slots = Slots::of(steps, &mut tallies);
+    let mut slots = Slots::of(steps, &mut tallies);
     let walk = walk(steps, &slots, &mut tallies);
-    judge_committed(steps, &slots, &mut tallies);
+    slots.listed_calls = judge_committed(steps, &slots, &mut tallies);
     let group = judge_group(steps, &slots, &mut tallies);
     let facts = Facts { steps, slots: &slots, walk: &walk };
     let best = Senders::of(facts, &mut tallies).best(facts, &tallies);
@@ -282,7 +311,11 @@ fn details(
     });
     let has_transactions = steps.sends.windows(2).any(|two| two[0].call == two[1].call);
     let unreached = format!("{} that the group did not reach", plural(group.unreached, "message"));
+    let removed =
+        format!("{} that retention removed before a poll", plural(contents.removed, "message"));
     let not_judged = [
+        (contents.removed > 0, removed.as_str()),
+        (!steps.log_starts.is_empty(), "whether consumers skipped messages before their removal"),
         (true, "how fresh and how long polls are, and the order of sends of different processes"),
         (has_transactions, "whether transactions interleave their messages (G0)"),
         (walk.has_group, "how often a consumer group delivers a message"),
@@ -291,5 +324,7 @@ fn details(
     let not_judged =
         not_judged.into_iter().filter(|(applies, _)| *applies && !contents.is_invalid());
     let not_judged = not_judged.map(|(_, what)| DetailKind::NotJudged.line(what));
-    unseen.into_iter().chain(lag).chain(not_judged).collect()
+    let untried = aborts::never_succeeded(steps).filter(|_| !contents.is_invalid());
+    let untried = untried.map(|what| DetailKind::NotJudged.line(what));
+    unseen.into_iter().chain(lag).chain(untried).chain(not_judged).collect()
 }

@@ -67,6 +67,7 @@ impl LateCalls<'_, '_> {
         for (send, (sent, offset)) in (0..).zip(steps.sends.iter().zip(&contents.offsets)) {
             if let Some((end, poll)) = ends.get(&sent.partition)
                 && self.is_due(sent.call)
+                && !steps.may_be_removed(sent)
                 && offset.is_none_or(|offset| offset >= *end)
                 && !served.contains(&(sent.partition, sent.value))
             {

@@ -42,7 +42,10 @@ pub(super) fn replay(steps: &Steps<'_>, evidence: &Evidence) -> Replayed {
         require(is_visible, "a message is polled before it commits")?;
         is_delivered[*place as usize] |= steps.call(message.call).completion != Completion::Fail;
     }
-    require(!is_delivered.contains(&false), "a message is never polled")?;
+    for ((offset, send), is_delivered) in evidence.log.iter().zip(is_delivered) {
+        let is_removed = *offset < steps.kept_from(steps.sends[*send as usize].partition);
+        require(is_delivered || is_removed, "a message is never polled")?;
+    }
     replay_positions(steps, evidence)
 }
 
@@ -76,9 +79,11 @@ fn replay_sends(steps: &Steps<'_>, log: &[(i64, u32)]) -> Replayed {
         let is_committed = match call.completion {
             Completion::Ok(_) => true,
             Completion::Fail => false,
-            Completion::Info => has_message[send.call as usize],
+            Completion::Info if steps.is_atomic(send.call) => has_message[send.call as usize],
+            Completion::Info => offset.is_some() || steps.is_acknowledged(send),
         };
-        require(offset.is_some() == is_committed, "the log contradicts the outcome of a send")?;
+        let fits = offset.is_some() == is_committed || is_committed && steps.may_be_removed(send);
+        require(fits, "the log contradicts the outcome of a send")?;
         if let Some(offset) = offset {
             let before = highest.insert((call.process, send.partition), offset);
             require(before < Some(offset), "the sends of a process are out of order")?;
@@ -89,8 +94,8 @@ fn replay_sends(steps: &Steps<'_>, log: &[(i64, u32)]) -> Replayed {
 
 /// Checks that each poll returns consecutive messages, from the place at which it had to begin.
 fn replay_positions(steps: &Steps<'_>, Evidence { log, seen, .. }: &Evidence) -> Replayed {
-    // For each process, whether it is in a group, and the next offset in each partition.
-    let mut clients: HashMap<ProcessId, (bool, BTreeMap<u32, i128>), FixedState> =
+    // For each process, whether it has joined or left a group, and its next offsets.
+    let mut clients: HashMap<ProcessId, (Option<bool>, BTreeMap<u32, i128>), FixedState> =
         HashMap::default();
     let mut own: BTreeMap<u32, i128> = BTreeMap::new();
     for moves in steps.moves.chunk_by(|one, other| one.0 == other.0) {
@@ -112,7 +117,8 @@ fn replay_positions(steps: &Steps<'_>, Evidence { log, seen, .. }: &Evidence) ->
                             |it: &&(i64, u32)| steps.sends[it.1 as usize].partition == partition;
                         log.get(place).filter(is_here).map(|it| i128::from(it.0))
                     };
-                    let is_free = *is_in_group || steps.rules.subscribed;
+                    let is_free = *is_in_group == Some(true)
+                        || steps.rules.presumes_group(*is_in_group == Some(false));
                     let kept = positions.get(&partition).filter(|_| !is_free);
                     let mut next = match batch.origin {
                         Origin::Start => Some(i128::MIN),
@@ -124,8 +130,10 @@ fn replay_positions(steps: &Steps<'_>, Evidence { log, seen, .. }: &Evidence) ->
                     };
                     for place in places.iter().map(|place| *place as usize) {
                         let here = offset(place).ok_or("a poll leaves its partition")?;
-                        let is_next =
-                            |next| offset(place.wrapping_sub(1)) < Some(next) && next <= here;
+                        let kept = i128::from(steps.kept_for(batch));
+                        let is_next = |next: i128| {
+                            offset(place.wrapping_sub(1)) < Some(next.max(kept)) && next <= here
+                        };
                         require(next.is_none_or(is_next), "a poll does not go on where it must")?;
                         next = Some(here + 1);
                     }
@@ -136,11 +144,12 @@ fn replay_positions(steps: &Steps<'_>, Evidence { log, seen, .. }: &Evidence) ->
                     }
                 }
             }
-            *is_in_group =
-                matches!(step, Move::Subscribe) || *is_in_group && !matches!(step, Move::Assign(_));
+            if matches!(step, Move::Subscribe | Move::Assign(_)) {
+                *is_in_group = Some(matches!(step, Move::Subscribe));
+            }
         }
         while let Some((partition, next)) = own.pop_first() {
-            if call.completion != Completion::Fail && !*is_in_group {
+            if call.completion != Completion::Fail && *is_in_group != Some(true) {
                 positions.insert(partition, next);
             }
         }

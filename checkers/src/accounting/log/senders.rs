@@ -87,8 +87,9 @@ impl Senders {
             rest = &rest[count..];
             let first = senders.candidates.len();
             senders.candidates.extend(sends.clone().filter(|send| {
-                let call = steps.sender(*send);
-                !is_fail(call) && (!is_ok(call) || steps.sends[*send as usize].offset.is_none())
+                let sent = &steps.sends[*send as usize];
+                !is_fail(steps.sender(*send))
+                    && (!steps.is_acknowledged(sent) || sent.offset.is_none())
             }));
             let free = &senders.candidates[first..];
             // The first k of these slots need k sends that began before the k-th was polled.

@@ -4,7 +4,7 @@ use tribunal_history::{Nanos, ValueId};
 
 use super::class::{Case, Class, Sighting, Tallies};
 use super::steps::{NONE, Steps};
-use crate::accounting::key_calls::{is_fail, is_ok};
+use crate::accounting::key_calls::is_fail;
 
 /// A value at an offset of a partition.
 #[derive(Clone, Copy)]
@@ -25,6 +25,8 @@ pub(super) struct Slots {
     pub all: Vec<Slot>,
     /// Slot of each message in [`Steps::polled`].
     pub of_polled: Vec<u32>,
+    /// Transactions of unknown outcome that have committed, because a list has their offsets.
+    pub listed_calls: Vec<u32>,
 }
 
 impl Slots {
@@ -40,12 +42,13 @@ impl Slots {
             }));
         }
         for (at, send) in steps.sends.iter().enumerate() {
-            if let Some(offset) = send.offset.filter(|_| is_ok(steps.call(send.call))) {
+            if let Some(offset) = send.offset.filter(|_| steps.is_acknowledged(send)) {
                 shown.push((send.partition, offset, send.value, (polls + at) as u32));
             }
         }
         shown.sort_unstable();
-        let mut slots = Slots { all: Vec::new(), of_polled: vec![NONE; polls] };
+        let mut slots =
+            Slots { all: Vec::new(), of_polled: vec![NONE; polls], listed_calls: Vec::new() };
         for equal in shown.chunk_by(|a, b| (a.0, a.1, a.2) == (b.0, b.1, b.2)) {
             let (partition, offset, value, _) = equal[0];
             let (mut poll, mut acknowledged, mut shown_at) = (NONE, NONE, Nanos::MAX);
@@ -84,7 +87,8 @@ impl Slots {
         for (message, slot) in steps.polled.iter().zip(&self.of_polled) {
             is_delivered[*slot as usize] |= !is_fail(steps.call(message.call));
         }
-        is_delivered.into_iter().filter(|it| !it).count() as u64
+        let is_due = |slot: &Slot| slot.offset >= steps.kept_from(slot.partition);
+        self.all.iter().zip(is_delivered).filter(|(slot, it)| !it && is_due(slot)).count() as u64
     }
 
     /// First slot of the partition at this offset or above. O(log n).

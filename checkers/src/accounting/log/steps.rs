@@ -1,6 +1,6 @@
 //! Sends and polls of a history, read from the notation of Tribunal or of Jepsen.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 
 use foldhash::fast::FixedState;
@@ -10,6 +10,7 @@ use tribunal_history::{
 
 use super::Rules;
 use super::committed_offsets::Committed;
+use super::retention::LogStart;
 use crate::accounting::index::Index;
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
 use crate::accounting::unknown_reason::UnknownReason;
@@ -21,6 +22,8 @@ pub(super) const NONE: u32 = u32::MAX;
 const SEND_BYTES: usize = 160;
 const POLLED_BYTES: usize = 48;
 const MOVE_BYTES: usize = 80;
+
+const SEND_MANY: &str = "send-many";
 
 const REQUEST_FORM: &str = "micro-operations [\"send\" k v] and [\"poll\"]";
 const ANSWER_FORM: &str =
@@ -61,6 +64,8 @@ pub(super) struct Batch {
     pub origin: Origin,
     /// Indices into [`Steps::polled`].
     pub messages: Range<usize>,
+    /// Offset at which the log now begins, if the answer says so.
+    pub log_start: Option<i64>,
 }
 
 /// Step that may change the positions of its process.
@@ -97,6 +102,8 @@ pub(super) struct Steps<'a> {
     pub blind_polls: Vec<u32>,
     /// Calls that poll all partitions from positions, whatever their outcome. Ascending.
     pub consuming: Vec<u32>,
+    /// Partitions from which retention has removed messages.
+    pub log_starts: BTreeMap<u32, LogStart>,
     /// Whether the log has one partition without a name, so that no operation has a key.
     is_unnamed: bool,
 }
@@ -124,6 +131,7 @@ impl<'a> Steps<'a> {
             ended: ends(key_calls),
             blind_polls: Vec::new(),
             consuming: Vec::new(),
+            log_starts: BTreeMap::new(),
             is_unnamed: key_calls.calls.iter().any(is_unnamed),
         };
         for (number, call) in key_calls.calls.iter().enumerate() {
@@ -136,6 +144,7 @@ impl<'a> Steps<'a> {
         steps.forget_unknown_offsets();
         steps.link_sends();
         steps.restore_names()?;
+        steps.collect_log_starts();
         Ok(steps)
     }
 
@@ -146,6 +155,23 @@ impl<'a> Steps<'a> {
     /// Call of a send.
     pub(super) fn sender(&self, send: u32) -> &'a Call {
         self.call(self.sends[send as usize].call)
+    }
+
+    /// Whether the log has all messages of the call or none.
+    pub(super) fn is_atomic(&self, call: u32) -> bool {
+        self.key_calls.function(self.call(call)) != SEND_MANY
+    }
+
+    /// Whether the client never learned the outcome, even if that cannot be a commit.
+    pub(super) fn ended_unsure(&self, call: &Call) -> bool {
+        let end = self.key_calls.history.events().get(call.completed as usize);
+        end.is_none_or(|event| event.kind == EventKind::Info)
+    }
+
+    /// Whether the log must have this message. Outside a transaction, an offset says so.
+    pub(super) fn is_acknowledged(&self, send: &Sent) -> bool {
+        let call = self.call(send.call);
+        is_ok(call) || send.offset.is_some() && !is_fail(call) && !self.is_atomic(send.call)
     }
 
     /// Each batch with its call.
@@ -185,7 +211,13 @@ impl<'a> Steps<'a> {
             (Function::Send, None) => return self.read_send(number, call),
             (Function::Poll, None) => return self.read_poll(number, call),
             (Function::Txn, None) => return Err(key_calls.bad_argument(call, REQUEST_FORM).into()),
-            _ => match key_calls.function(call) {
+            (_, asked) => match key_calls.function(call) {
+                SEND_MANY => {
+                    let is_send = |it: &ValueId| step_name(key_calls, *it) == Some("send");
+                    let asked = asked.filter(|all| all.iter().all(is_send));
+                    let error = || key_calls.bad_argument(call, "steps [\"send\" k v]");
+                    return self.read_transaction(number, asked.ok_or_else(error)?);
+                }
                 "assign" => {
                     let names = list_or_nil(key_calls, call.argument)
                         .ok_or_else(|| key_calls.bad_argument(call, "a list of partitions"))?;
@@ -280,7 +312,7 @@ impl<'a> Steps<'a> {
     }
 
     fn note_unanswered_poll(&mut self, call: &Call) {
-        if call.completion == Completion::Info {
+        if self.ended_unsure(call) {
             self.blind_polls.push(call.invoked);
         }
     }
@@ -293,8 +325,10 @@ impl<'a> Steps<'a> {
         let answered = completion.and_then(|event| key_calls.values().list(event.value));
         let lengths =
             (self.sends.len(), self.polled.len(), self.moves.len(), self.blind_polls.len());
-        if let Some(answered) = answered.filter(|answered| answered.len() == asked.len())
-            && self.read_micros(number, asked, answered)?
+        let commits = self.committed.len();
+        let answered = answered.filter(|it| it.len() == asked.len() || !is_ok(call));
+        if let Some((answered, rest)) = answered.and_then(|it| Some((it, asked.get(it.len()..)?)))
+            && self.read_micros(number, asked, &[answered, rest].concat())?
         {
             return Ok(());
         }
@@ -302,6 +336,7 @@ impl<'a> Steps<'a> {
         self.polled.truncate(lengths.1);
         self.moves.truncate(lengths.2);
         self.blind_polls.truncate(lengths.3);
+        self.committed.truncate(commits);
         if is_ok(call) {
             return Err(key_calls.bad_result(call, ANSWER_FORM).into());
         }
@@ -325,7 +360,18 @@ impl<'a> Steps<'a> {
             if answer.first() != asked.first() {
                 return Ok(false);
             }
-            if asked.first().and_then(|name| values.text(*name)) == Some("poll") {
+            let name = asked.first().and_then(|name| values.text(*name));
+            if let Some(name @ ("wait" | "abort" | "commit")) = name {
+                match name {
+                    "abort" if is_ok(call) => {
+                        return Err(key_calls.bad_result(call, "none, because it aborts").into());
+                    }
+                    "commit" => self.read_commit_step((number, call), asked.get(1))?,
+                    _ => {}
+                }
+                continue;
+            }
+            if name == Some("poll") {
                 self.consuming.push(number);
                 match *answer {
                     [_, batches] if !batches.is_nil() => {
@@ -381,13 +427,17 @@ impl<'a> Steps<'a> {
     ) -> Result<bool, UnknownReason> {
         let (key_calls, first) = (self.key_calls, self.polled.len());
         let Some(list) = list_or_nil(key_calls, list) else { return Ok(false) };
-        for message in list {
+        let mut log_start = None;
+        for (place, message) in list.iter().enumerate() {
             let Some((offset, value)) = key_calls.values().pair(*message) else { return Ok(false) };
             let Some(offset) = key_calls.int(offset) else { return Ok(false) };
-            self.polled.push(Polled { call, offset, value });
+            match place == 0 && value.is_nil() {
+                true => log_start = Some(offset),
+                false => self.polled.push(Polled { call, offset, value }),
+            }
         }
         let (partition, messages) = (self.partition(name)?, first..self.polled.len());
-        self.moves.push((call, Move::Poll(Batch { partition, origin, messages })));
+        self.moves.push((call, Move::Poll(Batch { partition, origin, messages, log_start })));
         Ok(true)
     }
 
@@ -444,7 +494,7 @@ impl<'a> Steps<'a> {
 }
 
 /// [`Steps::ended`]. A process ends with its first `info`, so it has at most one.
-fn ends(key_calls: KeyCalls<'_>) -> Vec<u32> {
+pub(super) fn ends(key_calls: KeyCalls<'_>) -> Vec<u32> {
     let events = key_calls.history.events().iter().enumerate();
     let infos: HashMap<ProcessId, u32, FixedState> = events
         .filter(|(_, event)| event.kind == EventKind::Info)
@@ -462,14 +512,18 @@ fn list_or_nil(key_calls: KeyCalls<'_>, list: ValueId) -> Option<&[ValueId]> {
     if list.is_nil() { Some(&[]) } else { key_calls.values().list(list) }
 }
 
+pub(super) fn step_name(key_calls: KeyCalls<'_>, step: ValueId) -> Option<&str> {
+    key_calls.values().text(*key_calls.values().list(step)?.first()?)
+}
+
 /// Micro-operations in the argument; `None` if the argument is not a list of them. An empty list is
 /// a list of micro-operations only in a `txn`; in a `send`, it is the value to send.
 fn micros<'a>(key_calls: KeyCalls<'a>, call: &Call) -> Option<&'a [ValueId]> {
-    let values = key_calls.values();
-    let micros = values.list(call.argument)?;
-    let known = |micro: &ValueId| {
-        let name = values.list(*micro).and_then(|one| values.text(*one.first()?));
-        matches!(name, Some("send" | "poll"))
+    let micros = key_calls.values().list(call.argument)?;
+    let known = |micro: &ValueId| match step_name(key_calls, *micro) {
+        Some("send" | "poll") => true,
+        Some("wait" | "abort" | "commit") => call.function == Function::Txn,
+        _ => false,
     };
     let any = !micros.is_empty() || call.function == Function::Txn;
     (any && micros.iter().all(known)).then_some(micros)

@@ -22,7 +22,11 @@ fn replayed(polls: &[(Value, &[i64])], evidence: &Evidence) -> Result<(), &'stat
     }
     let (calls, first) = (history.calls(), tribunal_history::ValueId::NIL);
     let key_calls = KeyCalls { history: &history, calls: &calls, first, budget: &Budget::DEFAULT };
-    replay(&Steps::read(key_calls, Rules { subscribed: false, resumes: false }).unwrap(), evidence)
+    replay(
+        &Steps::read(key_calls, Rules { subscribed: false, is_of_run: false, resumes: false })
+            .unwrap(),
+        evidence,
+    )
 }
 
 fn true_evidence() -> Evidence {

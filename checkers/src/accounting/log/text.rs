@@ -155,8 +155,15 @@ impl Speaker<'_> {
     fn committed(&self, send: u32) -> (String, &'static str, String) {
         let send = &self.steps.sends[send as usize];
         let (value, a) = (self.steps.key_calls.show(send.value), self.name(send.call));
-        match is_ok(self.steps.call(send.call)) {
+        let has_commit =
+            super::aborts::has_step(self.steps.key_calls, self.steps.call(send.call), "commit");
+        match self.steps.is_acknowledged(send) {
             true => (value, "acknowledged", format!("{a} was acknowledged")),
+            false if has_commit => (
+                value,
+                "committed",
+                format!("{a} committed, as its offsets or a message of it show"),
+            ),
             false => {
                 (value, "committed", format!("{a} committed, as a poll shows a message of it"))
             }

@@ -65,6 +65,8 @@ impl Place {
 #[derive(Default)]
 struct Client {
     is_in_group: bool,
+    /// Whether it has left its group by `assign`.
+    is_assigned: bool,
     positions: BTreeMap<u32, Place>,
 }
 
@@ -80,8 +82,11 @@ pub(super) fn walk(steps: &Steps<'_>, slots: &Slots, tallies: &mut Tallies) -> W
         for (_, step) in moves {
             match step {
                 // The group may have moved the positions since the last poll.
-                Move::Assign(_) if client.is_in_group => *client = Client::default(),
+                Move::Assign(_) if client.is_in_group => {
+                    *client = Client { is_assigned: true, ..Client::default() };
+                }
                 Move::Assign(kept) => {
+                    client.is_assigned = true;
                     client.positions.retain(|partition, _| kept.binary_search(partition).is_ok());
                 }
                 Move::Rewind(partition) => {
@@ -140,14 +145,14 @@ impl Walker<'_, '_> {
             Origin::Offset(offset) => Some(Place::Asked(Some(offset))),
             Origin::Position => within.or(client.positions.get(&partition).copied()),
         };
-        let is_in_group = steps.rules.subscribed || client.is_in_group;
+        let is_in_group = steps.rules.presumes_group(client.is_assigned) || client.is_in_group;
         let may_move = batch.origin == Origin::Position
             && (within.is_none() && is_in_group || steps.rebalanced.contains(&(call, partition)));
         self.walk.has_group |= may_move;
         let (mut place, mut highest) = (start, i64::MIN);
         for at in batch.messages.clone() {
             if let Some(place) = place {
-                self.step(call, place, at, may_move && at == batch.messages.start);
+                self.step((call, batch), place, at, may_move && at == batch.messages.start);
             }
             let offset = steps.polled[at].offset;
             place = Some(Place::After { offset, call });
@@ -166,6 +171,7 @@ impl Walker<'_, '_> {
             }
             None => steps.polled[batch.messages.start].offset,
         };
+        let from = from.max(steps.kept_for(batch));
         if from <= highest {
             self.walk.spans.push(Span { partition, from, to: highest, call });
         }
@@ -175,12 +181,13 @@ impl Walker<'_, '_> {
     }
 
     /// Counts the step from `place` to the polled message `at` if it goes back or skips a message.
-    fn step(&mut self, call: u32, place: Place, at: usize, may_move: bool) {
+    fn step(&mut self, (call, batch): (u32, &Batch), place: Place, at: usize, may_move: bool) {
         let at = self.slots.of_polled[at] as usize;
         let (slot, before) = (&self.slots.all[at], self.slots.all[..at].last());
         let is_back = i128::from(slot.offset) < place.next();
         let is_skip = before.is_some_and(|before| {
             before.partition == slot.partition
+                && before.offset >= self.steps.kept_for(batch)
                 && (place.next()..slot.offset.into()).contains(&before.offset.into())
         });
         if !is_back && !is_skip {

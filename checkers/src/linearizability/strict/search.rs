@@ -5,7 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::{Event, EventKind, Finding, Function, History, Record, ValueId, Verdict};
+use tribunal_history::{
+    Event, EventKind, EventKindName, Finding, Function, History, ProcessId, Record, ValueId,
+    Verdict,
+};
 
 use crate::{Budget, Checker};
 
@@ -24,8 +27,6 @@ pub(super) type Fates = BTreeMap<usize, Fate>;
 
 pub(super) enum Answer {
     Strict,
-    /// The key is not proven linearizable, even if changes may be late.
-    NotLinearizable,
     /// These cases cover all fates, and each is impossible.
     Late(Vec<Fates>),
     Undecided,
@@ -71,21 +72,35 @@ impl<'a> Key<'a> {
                 known => known,
             };
             let (key, value) = (copy(event.key), copy(event.value));
-            events.push(Event { function, key, value, error: ValueId::NIL, ..event });
+            // With a process of its own, any operation can end `info`.
+            let process = ProcessId(invocations[&event.process] as u32);
+            events.push(Event { process, function, key, value, error: ValueId::NIL, ..event });
         }
         Key { positions, given_up, states: 0, events, empty, linearizable, budget }
     }
 
     pub(super) fn decide(&mut self) -> Answer {
-        if self.linearizable.verdict(&self.record(&Fates::new()), self.budget) != Verdict::Valid {
-            return Answer::NotLinearizable;
-        }
         let mut cases = Vec::new();
-        match self.can_complete(&Fates::new(), &mut cases) {
+        match self.take_answers_back().and_then(|()| self.can_complete(&Fates::new(), &mut cases)) {
             Ok(true) => Answer::Strict,
             Ok(false) => Answer::Late(cases),
             Err(Exhausted) => Answer::Undecided,
         }
+    }
+
+    /// Makes outcomes unknown until the key is linearizable. Another checker reports these
+    /// violations, and a claim may allow them, so they must hide no late write.
+    fn take_answers_back(&mut self) -> Result<(), Exhausted> {
+        while !self.is_possible(&Fates::new())? {
+            let found = self.explain(&Fates::new()).ok_or(Exhausted)?;
+            let shown = found.witness.iter().flat_map(|it| &it.operations);
+            let answered = shown.filter(|it| it.outcome == EventKindName::Ok);
+            let blamed = answered.max_by_key(|it| (it.completed == found.at, it.completed));
+            let process = blamed.ok_or(Exhausted)?.process;
+            let end = self.events.iter_mut().rfind(|it| it.process == process).ok_or(Exhausted)?;
+            end.kind = EventKind::Info;
+        }
+        Ok(())
     }
 
     /// Finding on the linearizability of the key under these fates.

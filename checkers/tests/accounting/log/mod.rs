@@ -6,6 +6,8 @@ mod groups;
 mod operation;
 mod oracle;
 mod overdue;
+mod retention;
+mod steps;
 mod world;
 
 use std::collections::BTreeMap;

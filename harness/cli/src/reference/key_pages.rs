@@ -17,6 +17,7 @@ pub(super) const SYSTEM: Headings = &[
     ("On", "Node choice"),
     ("List", "`[lists.NAME]`"),
     ("Client", "`[client]`"),
+    ("BrokerFeature", "Part of `broker`"),
     ("Claim", "`[[claim]]`"),
     ("Promise", "Promise"),
     ("Times", "`[times]`"),

@@ -3,6 +3,7 @@
 
 mod doctor;
 mod first_tries;
+mod unsure_outcomes;
 
 use std::fs;
 use std::path::Path;

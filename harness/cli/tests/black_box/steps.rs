@@ -102,6 +102,20 @@ fn long_test_steps_run_in_order_at_their_places_and_save_their_output() {
 }
 
 #[test]
+fn the_final_reads_wait_for_a_step_after_the_last_heal() {
+    if !has_program("redis-server") {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let healed = |script| [step("repair", "healed", script, "group = 'db'")];
+    let erases = healed("redis-cli -u redis://{address.db} flushall");
+    Ended::of(&mut run(&tribunal, "process", GROUPS, &erases)).exits(1).prints("not linearizable");
+    Ended::of(&mut run(&tribunal, "process", GROUPS, &healed("echo no $((6*7)); exit 1")))
+        .exits(3)
+        .prints("no 42");
+}
+
+#[test]
 fn a_failed_check_is_a_violation_that_the_stored_run_keeps() {
     if !has_program("redis-server") {
         return;

@@ -17,6 +17,8 @@ pub enum Moment {
     AfterStart,
     /// When the nodes of the stage at this position are ready.
     Ready(usize),
+    /// After the last heal, before the final reads.
+    Healed,
     /// After the final reads. This exit status is a violation.
     Check(i32),
     /// After the checks.

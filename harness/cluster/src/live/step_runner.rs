@@ -1,6 +1,7 @@
 //! Starts the nodes of a system stage by stage, with its steps between them.
 
 mod after_run;
+mod healed;
 mod start_order;
 mod test_runner;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::{Function, Operation, Outcome, Value};
+use tribunal_history::{ErrorClass, Function, Operation, Outcome, Value};
 
 /// Number of messages that a poll takes from each partition.
 const POLLED_MAX: i64 = 4;
@@ -38,8 +38,7 @@ impl Group {
             }
             "poll" if key.is_nil() && !self.positions.is_empty() => self.poll(logs),
             "commit" => {
-                let offsets = items(value).iter().filter_map(Value::as_pair);
-                self.committed.extend(offsets.map(|it| (it.0.clone(), it.1.clone())));
+                self.commit(value);
                 value.clone()
             }
             "committed" => {
@@ -47,14 +46,30 @@ impl Group {
                     self.committed.iter().map(|it| Value::pair(it.0.clone(), it.1.clone()));
                 Value::List(offsets.collect())
             }
-            "txn" => Value::List(items(value).iter().map(|step| self.step(step, logs)).collect()),
+            "txn" if items(value).last().is_some_and(|it| *items(it) == [Value::text("abort")]) => {
+                return Outcome::Fail(ErrorClass::Rejected);
+            }
+            "txn" | "send-many" => {
+                Value::List(items(value).iter().map(|step| self.step(step, logs)).collect())
+            }
             _ => return logs(operation),
         })
     }
 
+    fn commit(&mut self, offsets: &Value) {
+        let offsets = items(offsets).iter().filter_map(Value::as_pair);
+        self.committed.extend(offsets.map(|it| (it.0.clone(), it.1.clone())));
+    }
+
     fn step(&mut self, step: &Value, logs: Logs<'_>) -> Value {
-        let [name, partition, message] = items(step) else {
-            return Value::pair(Value::text("poll"), self.poll(logs));
+        let (name, partition, message) = match items(step) {
+            [name, partition, message] => (name, partition, message),
+            [name] => return Value::pair(name.clone(), self.poll(logs)),
+            // A commit. The time of a wait is no list of offsets.
+            parts => {
+                parts.iter().for_each(|offsets| self.commit(offsets));
+                return step.clone();
+            }
         };
         let offset =
             answer(logs(&Operation::new(Function::Send, partition.clone(), message.clone())));

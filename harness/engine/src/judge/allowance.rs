@@ -140,8 +140,12 @@ pub(super) fn allowed_by(
         Allowance::Outside => return None,
         Allowance::Listed(levels) => {
             // A level may allow an exception to its own promise, so the sentence names both.
-            let promise = levels.allowing(permits)?.promise.meaning();
-            format!("the claim allows this; apart from it, the system promises only that {promise}")
+            let level = levels.allowing(permits)?;
+            let strict = if record.test().is_strict(level) { ", without late writes" } else { "" };
+            format!(
+                "the claim allows this; apart from it, the system promises only that {}{strict}",
+                level.promise.meaning()
+            )
         }
         Allowance::NotPromised(level) => {
             format!("the system promises only that {}", level.promise.meaning())

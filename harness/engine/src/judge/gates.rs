@@ -36,6 +36,9 @@ fn claim_gate(claim: &Claim, effective: &FaultProfile, record: &Record) -> Check
     let families = &effective.families;
     let (passed, figure) = match claim.rung(effective) {
         Some(_) if test.own.commands => (true, format!("commands pass under {}", names(families))),
+        Some(rung) if test.is_strict(rung) => {
+            (true, format!("strictly-{} under {}", rung.promise, names(families)))
+        }
         Some(rung) => (true, format!("{} under {}", rung.promise, names(families))),
         None => (false, format!("outside the claim: {}", names(&outside(claim, families)))),
     };

@@ -38,6 +38,7 @@ impl Access {
                 "r" | "read" | "rp" | "poll" => access.reads = true,
                 "w" | "write" | "append" | "send" => access.writes = true,
                 "insert" | "overwrite" | "delete" => access.writes = true,
+                "commit" | "wait" | "abort" => {}
                 _ => return None,
             }
         }

@@ -1,9 +1,21 @@
 //! Steps of the system before and after the load.
 
+use tokio::sync::oneshot;
+use tribunal_cluster::DriverEvent;
+use tribunal_cluster::commands::StepRunner;
 use tribunal_history::{Finding, Phase};
 
 use super::{Access, Driver};
 use crate::run::RunSummary;
+
+/// Error of the steps after the last heal, once they have ended.
+pub(super) type RepairResult = oneshot::Receiver<Option<String>>;
+
+/// Waits for the end of these steps; forever unless they run.
+pub(super) async fn repaired(result: &mut Option<RepairResult>) -> Option<String> {
+    let Some(result) = result else { return std::future::pending().await };
+    result.await.unwrap_or_else(|_| Some("the steps after the last heal were stopped".into()))
+}
 
 impl Driver {
     /// Starts the nodes of a system that has steps, in place of the run's commands.
@@ -13,8 +25,24 @@ impl Driver {
                 callers.run_commands_with(steps.test_runner());
             }
             self.run.extend_set_up(steps.start_limit().into());
+            if steps.has_repair() {
+                self.run.plan_repair();
+            }
             steps.start(self.run.starting_nodes());
         }
+    }
+
+    /// Starts the steps after the last heal, if they are due.
+    pub(super) fn start_repair(&mut self) {
+        if self.run.takes_repair() {
+            self.repair = self.steps.as_mut().map(StepRunner::repair);
+        }
+    }
+
+    pub(super) fn end_repair(&mut self, error: Option<String>) {
+        self.repair = None;
+        self.run.repaired(error.map(|text| self.masking.text(&text)));
+        self.handle_event(DriverEvent::Woke);
     }
 
     /// Runs the last steps if the run came to its end, and stops all others. Returns the findings

@@ -26,12 +26,18 @@ pub(super) struct Kind {
     is_change: bool,
     /// Tells the polls of a partition from those of a consumer group.
     has_key: bool,
+    /// Step by which a transaction of a broker needs its consumer group.
+    step: Option<&'static str>,
 }
 
 impl Kind {
     fn of(operation: &Operation) -> Kind {
         let has_key = operation.function == Function::Poll && !operation.key.is_nil();
-        Kind { function: operation.function, is_change: is_change(operation), has_key }
+        let steps = operation.value.as_array().filter(|_| operation.function == Function::Txn);
+        let names = steps.unwrap_or_default().iter().filter_map(|it| it.as_array()?.first());
+        let has = |name: &&str| names.clone().any(|it| it.as_text() == Some(name));
+        let step = ["commit", "poll"].into_iter().find(has);
+        Kind { function: operation.function, is_change: is_change(operation), has_key, step }
     }
 
     pub(super) const fn is_plain_write(self) -> bool {
@@ -81,6 +87,7 @@ impl Outcomes {
     /// Words for one operation that succeeds.
     pub(super) fn name(&self, kind: Kind) -> String {
         match kind.function {
+            Function::Txn if let Some(step) = kind.step => format!("txn with {step}"),
             Function::Txn if kind.is_change => "writing txn".to_owned(),
             function if self.was_empty => format!("{function} with messages"),
             function => function.to_string(),
@@ -115,11 +122,12 @@ impl AwaitedFunctions {
 impl Run {
     /// Counts the outcome of an operation.
     pub(super) fn note_function(&mut self, done: &Outstanding, outcome: &Outcome) {
-        if !self.has_foreign_nodes() {
+        if !self.has_foreign_nodes() || self.generator.is_on_single_key(&done.operation) {
             return;
         }
         let kind = Kind::of(&done.operation);
-        let is_empty = |result| self.generator.is_empty_answer(&done.operation, result);
+        let is_empty =
+            |result| self.generator.is_empty_answer(done.thread, &done.operation, result);
         let (has_worked, was_empty) = match outcome {
             Outcome::Ok(result) => (!is_empty(result), is_empty(result)),
             Outcome::Fail(ErrorClass::Rejected) => (kind.may_be_refused(self.object), false),

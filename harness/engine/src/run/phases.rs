@@ -11,6 +11,7 @@ use tribunal_history::{
 use super::Run;
 use super::awaited_functions::AwaitedFunctions;
 use super::copy_reads::CopyReads;
+use super::repair::Repair;
 use super::settling::Settling;
 
 /// Time limit for preparing the clients.
@@ -48,6 +49,7 @@ pub(super) struct Phases {
     /// passed.
     pub(super) healed_at: Option<Nanos>,
     pub(super) functions: AwaitedFunctions,
+    pub(super) repair: Repair,
     pub(super) settling: Settling,
     /// `None` until every key has had one final read.
     pub(super) copies: Option<CopyReads>,
@@ -84,6 +86,7 @@ impl Phases {
             load_began: None,
             healed_at: None,
             functions: AwaitedFunctions::default(),
+            repair: Repair::Absent,
             settling: Settling::Skipped,
             copies: None,
             recovered: BTreeMap::new(),
@@ -300,6 +303,9 @@ impl Run {
     }
 
     fn heal(&mut self, now: Nanos, out: &mut Vec<Command>) {
+        if !matches!(self.phases.repair, Repair::Absent | Repair::Planned) {
+            return self.recover_after_repair(now, out);
+        }
         self.faults.heal_all(now, out);
         if self.awaited_command().is_some() {
             return;
@@ -318,6 +324,10 @@ impl Run {
         if self.faults.all_done() && self.await_functions(now, out) {
             return;
         }
+        self.recover_after_repair(now, out);
+    }
+
+    pub(super) fn begin_recovery(&mut self, now: Nanos) {
         self.phases.enter(now, Phase::Recovery);
         self.phases.healed_at = Some(now);
         let quiet = self.live.as_ref().map_or(Nanos::ZERO, |live| live.fitting.quiet_time);
@@ -379,8 +389,11 @@ impl Run {
         self.probe_nodes(now, missing, out);
     }
 
+    /// Whether the nodes that serve answer the final reads, if others miss the recovery limit.
+    /// Copies that may be late need these reads, or their first answers would count as final.
     fn spares_silent(&self) -> bool {
-        self.live.as_ref().is_some_and(|live| live.fitting.spares_silent)
+        let awaits_copies = self.generator.awaits_write(&self.probe).is_some();
+        self.live.as_ref().is_some_and(|live| live.fitting.spares_silent || awaits_copies)
     }
 
     /// Reads from each of these nodes, if that is due.
@@ -490,6 +503,7 @@ impl Run {
             return deadline;
         }
         let phase = match self.phases.current {
+            Phase::Heal if self.awaits_repair() => Nanos::MAX,
             Phase::Heal if self.phases.functions.since.is_some() => {
                 self.phases.deadline.min(self.threads.next_due().unwrap_or(Nanos::MAX))
             }

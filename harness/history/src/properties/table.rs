@@ -29,7 +29,7 @@ const fn without_real_time(name: &'static str) -> Property {
 pub const PROPERTIES: &[Property] = &[
     // Registers and other objects.
     Property { search: Some(EachKey), forbids_staleness: true, ..lasting(names::LINEARIZABLE) },
-    lasting(names::STRICTLY_LINEARIZABLE),
+    Property { search: Some(EachKey), ..lasting(names::STRICTLY_LINEARIZABLE) },
     Property { search: Some(EachKey), forbids_staleness: true, ..lasting(names::REGULAR) },
     Property { search: Some(AllKeys), ..lasting(names::BOUNDED_STALENESS) },
     without_real_time(names::SEQUENTIAL_CONSISTENCY),

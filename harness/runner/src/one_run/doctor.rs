@@ -116,7 +116,7 @@ pub fn diagnose(context: &Context, settings: &Settings) -> Result<Diagnosis, Fai
     let mut checks = vec![
         symptoms.service(),
         failed_effects::examine(&prepared, &done.record),
-        symptoms.retries(),
+        symptoms.retries(folder.is_some_and(|it| it.has_idempotent_client())),
         symptoms.deadlines(folder.is_some_and(|it| it.has_client_program())),
         symptoms.client_addresses(),
         symptoms.node_addresses(),

@@ -135,6 +135,8 @@ pub(super) enum Client {
         setup: bool,
         roles: bool,
         new_keys: bool,
+        serves: Vec<tribunal_history::BrokerFeature>,
+        is_idempotent: bool,
     },
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use tribunal_history::{Function, Object};
+use tribunal_history::{BrokerFeature, Function, Object};
 
 use super::spanned::Spanned;
 
@@ -310,6 +310,13 @@ pub(super) struct Client {
     /// runs.
     #[serde(default, rename = "new-keys")]
     pub(super) new_keys: bool,
+    /// Optional parts of the workload `broker` that the program serves. A result names the others.
+    #[serde(default)]
+    pub(super) serves: Vec<BrokerFeature>,
+    /// States that the program's library repeats requests, and that the servers recognise a
+    /// repeated one. `doctor` then accepts retries.
+    #[serde(default)]
+    pub(super) idempotent: bool,
 }
 
 /// Workload of your own. It needs `object` and `functions`, or a `generator`.

@@ -1,6 +1,7 @@
 //! Systems that a folder describes: `system.toml` and a client in any language.
 
 mod claim;
+mod client_traits;
 mod command;
 mod command_lines;
 mod container;

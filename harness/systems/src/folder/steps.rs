@@ -66,6 +66,9 @@ enum When {
     /// Once, when the step's group is ready; without `group`, when all groups are. Clients wait for
     /// the step. By default on the first node.
     Ready,
+    /// Once, after the load and the last heal, for example to repair the copies. The final reads
+    /// wait for the step. By default on the first node.
+    Healed,
     /// After the final reads, while the nodes still run. By default on the first node.
     Check,
     /// After the checks. By default on all nodes.
@@ -135,7 +138,7 @@ impl Reader<'_> {
     fn step_nodes(&self, table: &StepTable) -> Result<Vec<(usize, On)>, FolderError> {
         let on = table.on.unwrap_or(match table.when {
             When::AfterStart | When::BeforeStart | When::AfterRun => On::All,
-            When::Ready | When::Check => On::First,
+            When::Ready | When::Healed | When::Check => On::First,
         });
         let Some(given) = &table.group else {
             // The first node of the cluster is that of the first group.
@@ -191,6 +194,7 @@ impl Reader<'_> {
             // The stage of the whole cluster follows those of the groups.
             (When::Ready, None) => Ok(Moment::Ready(self.names.groups.len())),
             (When::AfterStart, None) => Ok(Moment::AfterStart),
+            (When::Healed, None) => Ok(Moment::Healed),
             (When::AfterRun, None) => Ok(Moment::AfterRun),
         }
     }

@@ -108,7 +108,9 @@ impl Run {
     fn notice_gate(&self, live: &Live, family: FaultFamily) -> Option<Gate> {
         let notice = live.time_to_notice(family)?;
         let drawn = self.faults.entries().iter().zip(&live.fitting.nemeses);
-        let fitted = drawn.filter(|(_, nemesis)| nemesis.has_fitted_length()).map(|it| it.0);
+        // A slow node still sends heartbeats.
+        let fitted =
+            drawn.filter(|(_, it)| it.has_fitted_length() && !it.slows_nodes()).map(|it| it.0);
         let met = fitted.filter(|it| it.name() == family.as_str() && it.record.is_effective());
         let longest = met.map(FaultEntry::lasted).max()?;
         let figure = format!("the longest lasted {longest}, and the system needs {notice}");

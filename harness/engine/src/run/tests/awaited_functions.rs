@@ -2,7 +2,7 @@
 
 use tribunal_cluster::{Command, DriverEvent, Entry};
 use tribunal_history::{ErrorClass, Function, GateKind, Nanos, Operation, Outcome, Plan, Value};
-use tribunal_workloads::{GeneratorOptions, find};
+use tribunal_workloads::{GeneratorOptions, LastWrites, find};
 
 use super::scripted_cluster::{drive_timed, silent};
 use crate::example_run::{options, plan};
@@ -21,7 +21,10 @@ fn run(workload: &str, defect: Defect) -> (Vec<String>, usize) {
     let mut plan = Plan { time_limit, recovery_limit: Nanos::from_secs(5), ..plan("pause") };
     plan.schedule.faults.truncate(1);
     plan.schedule.faults[0].lasts = None;
-    let generator = (workload.generator)(&GeneratorOptions::new(plan.seed, plan.concurrency));
+    let mut generator = (workload.generator)(&GeneratorOptions::new(plan.seed, plan.concurrency));
+    if workload.name == "set" {
+        generator = Box::new(LastWrites::new(generator).with_single_keys(time_limit));
+    }
     let options = RunOptions { object: workload.object, generator, ..options(plan) };
     let (mut healed, mut later) = (None, 0);
     let mut cluster = |now: Nanos, command: &Command| {
@@ -75,6 +78,14 @@ fn a_function_that_never_works_again_fails_its_gate() {
     for (workload, defect, expected) in cases {
         assert_eq!(run(workload, defect).0, [expected]);
     }
+}
+
+#[test]
+fn adds_to_single_keys_do_not_stand_for_the_others() {
+    let refuses_old_keys: Defect = |it, _| {
+        (it.function == Function::Add && it.key < Value::Int(1_000_000_000)).then_some(REFUSED)
+    };
+    assert_eq!(run("set", refuses_old_keys).0, ["a write"]);
 }
 
 #[test]

@@ -1,10 +1,10 @@
-//! Time for the final reads of a run with many keys.
+//! Time for the final reads of a run with many keys, or with a silent node.
 
 use tribunal_cluster::{Command, DriverEvent};
 use tribunal_history::{Check, Function, Nanos, NodeId, Operation, Outcome, Plan, Value};
-use tribunal_workloads::Generator;
+use tribunal_workloads::{Generator, LastWrites};
 
-use super::scripted_cluster::{drive, silent};
+use super::scripted_cluster::{drive, drive_timed, silent};
 use crate::example_run::{options, plan};
 use crate::{Fitting, Run, RunOptions};
 
@@ -49,4 +49,23 @@ fn only_a_live_run_with_thousands_of_keys_gets_more_time() {
         let gate = gates.iter().find(|gate| gate.name == Check::FINAL_READS).unwrap();
         assert_eq!(gate.passed, Some(reads_all), "{keys} keys: {}", gate.figure);
     }
+}
+
+#[test]
+fn a_silent_node_leaves_the_others_time_for_their_copies() {
+    let second = Nanos::from_secs(1);
+    let plan = Plan { time_limit: second, recovery_limit: second, ..plan("none") };
+    let (others, generator) = (usize::from(plan.nodes) - 1, LastWrites::new(Box::new(Keys(5))));
+    let run = Run::new(RunOptions { generator: Box::new(generator), ..options(plan) });
+    let mut readers = std::collections::BTreeSet::new();
+    let mut cluster = |_, command: &Command| match command {
+        Command::Invoke { node: NodeId(2), .. } => None,
+        Command::Invoke { node, operation, .. } => {
+            readers.extend((operation.key == Value::Int(4)).then_some(*node));
+            slow(command)
+        }
+        _ => silent(command),
+    };
+    drive_timed(run.fitted(Fitting::default()), &mut cluster, None);
+    assert_eq!(readers.len(), others);
 }

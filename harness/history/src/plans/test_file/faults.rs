@@ -138,7 +138,8 @@ impl TestFile {
     }
 
     /// Whether the level promises strict linearizability.
-    fn is_strict(&self, level: &ClaimLevel) -> bool {
+    #[doc(hidden)]
+    pub fn is_strict(&self, level: &ClaimLevel) -> bool {
         self.terms.is_strict
             && level.promise == Promise::Linearizable
             && !level.permits(STRICTLY_LINEARIZABLE, LATE_WRITE)

@@ -100,8 +100,12 @@ impl<'a> Symptoms<'a> {
     }
 
     /// A cut loses the reply and ends with a reset, so only a second request can succeed after it.
-    pub(super) fn retries(&self) -> Row {
+    pub(super) fn retries(&self, is_idempotent: bool) -> Row {
         const NAME: &str = "no retries";
+        if is_idempotent {
+            let found = "the folder says that the servers recognise a repeated request".into();
+            return Row { name: NAME, result: Judged::Skipped, found, remedy: "" };
+        }
         let (mut cuts, mut repeated) = (0, Vec::new());
         for cut in self.windows_of(FaultFamily::Client) {
             let mut changes = self.sent_into(cut);
@@ -120,7 +124,7 @@ impl<'a> Symptoms<'a> {
                     "a hidden retry: {} was `ok` although its reply was lost and its connection reset",
                     describe(self.history, first)
                 ),
-                "turn off the retries of the client's library, unless the servers recognise a repeated request",
+                "turn off the retries of the client's library; if the servers recognise a repeated request, write idempotent = true in [client]",
             ),
             [] if cuts >= 2 => {
                 (Judged::Ok, "no change succeeded after its reply was lost".into(), "")

@@ -38,6 +38,9 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
             .and_then(|_| maelstrom_generator(plan, &options, has_maelstrom_rules(plan)))
             .unwrap_or_else(|| (prepared.workload.generator)(&options)),
     };
+    if let Some(folder) = prepared.system.folder() {
+        generator.use_features(folder.broker_features(), plan.operation_timeout);
+    }
     let required = [prepared.workload.required, &generator.required()].concat();
     if prepared.system.programs().is_some() {
         generator.expect_waiting();

@@ -207,6 +207,8 @@ impl Reader<'_> {
                 setup: client.setup,
                 roles: client.roles,
                 new_keys: client.new_keys,
+                serves: client.serves.clone(),
+                is_idempotent: client.idempotent,
             }),
             (None, None) if file.has_only_commands() && !client.roles && !client.setup => {
                 Ok(Client::None)

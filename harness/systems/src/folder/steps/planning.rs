@@ -97,6 +97,7 @@ impl FolderSystem {
                     let group = groups.get(stage).map_or("the cluster", |group| &group.name);
                     format!("step {name}, when {group} is ready")
                 }
+                Moment::Healed => format!("step {name}, after the last heal"),
                 Moment::Check(_) => format!("step {name}, a check"),
                 Moment::AfterRun => format!("step {name}, after the run"),
             };

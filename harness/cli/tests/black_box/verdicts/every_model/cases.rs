@@ -42,6 +42,7 @@ pub(crate) fn registers() -> Vec<Case> {
         case("register", REGISTER),
         case("register", REGISTER).initial("-7"),
         case("cas-register", REPEATING_REGISTER),
+        case("strict-register", REGISTER),
         case("kv", MAP),
         case("kv", TEXT_MAP),
     ]

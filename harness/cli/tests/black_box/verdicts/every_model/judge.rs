@@ -11,6 +11,7 @@ use crate::support::Tribunal;
 /// Chains in which each model implies the next. `%` is either model of transactions.
 const IMPLICATIONS: &[&str] = &[
     "register > cas-register > register",
+    "strict-register > register",
     "kv > register > kv",
     "register > sequential > causal-convergence > causal",
     "sequential > sequential-per-key",

@@ -28,7 +28,9 @@ pub(crate) fn note_applied_twice(trial: &mut Trial, record: &Record, prepared: &
     }
     for position in 0..trial.findings.len() {
         let finding = &trial.findings[position];
+        // A copy of unknown outcome explains every late write.
         if finding.verdict == Verdict::Invalid
+            && finding.anomaly != tribunal_history::anomalies::LATE_WRITE
             && let Some(checker) = checker_of(finding, prepared)
             && let Some(line) = explanation(finding, &record.history, &*checker)
         {

@@ -1,0 +1,58 @@
+//! Wait for the system's own steps between the last heal and the final reads.
+
+use tribunal_cluster::Command;
+use tribunal_history::Nanos;
+
+use super::Run;
+
+/// Progress of these steps.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) enum Repair {
+    /// The system has none.
+    #[default]
+    Absent,
+    Planned,
+    /// All faults are healed, and the last operations of the load must end.
+    Due,
+    Running,
+    /// They have ended, with this error if one failed.
+    Ended(Option<String>),
+}
+
+impl Run {
+    /// Says before the first event that the system has such steps.
+    pub(crate) fn plan_repair(&mut self) {
+        self.phases.repair = Repair::Planned;
+    }
+
+    /// Returns true once, when the driver must start the steps.
+    pub(crate) fn takes_repair(&mut self) -> bool {
+        let begins =
+            self.phases.repair == Repair::Due && self.threads.in_progress().next().is_none();
+        if begins {
+            self.phases.repair = Repair::Running;
+        }
+        begins
+    }
+
+    /// Notes the end of the steps, on which the run acts at its next event.
+    pub(crate) fn repaired(&mut self, error: Option<String>) {
+        self.phases.repair = Repair::Ended(error);
+    }
+
+    pub(super) const fn awaits_repair(&self) -> bool {
+        matches!(self.phases.repair, Repair::Due | Repair::Running)
+    }
+
+    /// Begins the recovery, unless the steps must still end. Without them the copies need not
+    /// agree, so their failure ends the run.
+    pub(super) fn recover_after_repair(&mut self, now: Nanos, out: &mut Vec<Command>) {
+        match &self.phases.repair {
+            Repair::Ended(Some(error)) => self.fail(now, error.clone(), out),
+            Repair::Absent | Repair::Ended(None) => self.begin_recovery(now),
+            _ if self.interrupted => self.finish(now, out),
+            Repair::Planned => self.phases.repair = Repair::Due,
+            Repair::Due | Repair::Running => {}
+        }
+    }
+}
