@@ -22,11 +22,14 @@ pub struct NemesisInfo {
 }
 
 impl NemesisInfo {
-    /// Whether it takes the power from a majority of the nodes at once.
+    /// Whether it may take the power from a majority of the nodes at once.
     #[doc(hidden)]
     pub const fn cuts_power_of_majority(&self) -> bool {
         use TargetChoice::{All, MajorityWithLeader};
-        matches!(self.template, FaultTemplate::Power(Some(All | MajorityWithLeader)))
+        matches!(
+            self.template,
+            FaultTemplate::Power(Some(All | MajorityWithLeader)) | FaultTemplate::CrashAt(_)
+        )
     }
 
     /// Clusters that support the nemesis.

@@ -59,10 +59,13 @@ impl StrictlyLinearizable {
         }
         let finding = |verdict, summary| plain_finding(self.name(), verdict, summary, cost);
         match (undecided, given_up) {
-            (Some(name), _) => finding(
-                Verdict::Unknown,
-                format!("the budget ended before the given-up changes of key {name} were placed"),
-            ),
+            (Some(name), _) => {
+                let key = if name.is_nil() { String::new() } else { format!(" of key {name}") };
+                let remedy = "raise --states, or give each key fewer operations";
+                let summary =
+                    format!("the budget ended before the given-up changes{key} were placed");
+                finding(Verdict::Unknown, format!("{summary}; {remedy}"))
+            }
             (None, 0) => Finding {
                 details: vec![DetailKind::NotJudged.line("late writes; no change was given up")],
                 ..finding(Verdict::Valid, "no server gave up a change".into())

@@ -256,7 +256,7 @@ fn a_correct_broker_is_valid_and_each_defect_is_found() {
 
 #[test]
 fn each_optional_part_finds_a_defect_that_others_miss() {
-    use BrokerFeature::{Abort, Assign, SendMany, TxnCommit};
+    use BrokerFeature::{Abort, Assign, LongTxn, SendMany, TxnCommit};
     let all = BrokerFeature::ALL.map(|(feature, _)| feature);
     for seed in 0..4 {
         let correct = finding_with(&all, None, seed);
@@ -267,6 +267,9 @@ fn each_optional_part_finds_a_defect_that_others_miss() {
             (SendMany, Defect::Reorders, "internal nonmonotonic send"),
             (Assign, Defect::Rewinds, "nonmonotonic poll"),
         ] {
+            // A load of mostly transactions seldom polls twice after an `assign`.
+            let mut all = all.to_vec();
+            all.retain(|it| feature != Assign || *it != LongTxn);
             assert_eq!(finding_with(&all, Some(defect), seed).anomaly, anomaly, "{defect:?}");
             let others: Vec<_> = all.into_iter().filter(|it| *it != feature).collect();
             assert_eq!(finding_with(&others, Some(defect), seed).verdict, Verdict::Valid);

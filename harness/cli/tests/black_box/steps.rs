@@ -221,3 +221,27 @@ async fn long_test_steps_in_containers_share_the_data_of_their_node() {
         .exits(3)
         .prints("n1 /data /system/system.toml");
 }
+
+#[test]
+fn writes_must_work_again_only_after_a_healed_step() {
+    if !has_program("redis-server") {
+        return;
+    }
+    let (tribunal, redis) = (Tribunal::new(), "redis-cli -u redis://{address.db}");
+    // With this setting and no replica, Redis refuses every write.
+    let set = |replicas| format!("{redis} config set min-replicas-to-write {replicas}");
+    let fault =
+        format!("[[fault]]\nname = 'fence'\ngroup = 'db'\nstart = ['sh', '-c', '{}']\n", set(1));
+    let steps = [step("unfence", "healed", &set(0), "group = 'db'"), fault];
+    let file = tribunal.file("system.toml", &[HEAD, GROUPS, &steps.concat()].concat());
+    let faults = r#"[{"id":1,"own":"fence","targets":"one","at":"500ms","lasts":"300ms"}]"#;
+    let schedule = format!(r#"{{"tribunal_schedule":1,"faults":{faults}}}"#);
+    let schedule = tribunal.file("fence.json", &schedule);
+    let mut command =
+        tribunal.command(&["run", "--time-limit=1s", "--recovery-limit=2s", "--seed=1"]);
+    command.arg("--schedule").arg(schedule).arg("--system").arg(file.parent().unwrap());
+    Ended::of(command.args(["--fail-on", "invalid,harness"])).exits(0);
+    let history = stored(&tribunal, "history.jsonl");
+    let last_write = history.lines().rfind(|it| it.contains(r#""f":"write""#)).unwrap();
+    assert!(last_write.contains(r#""type":"ok""#), "{last_write}");
+}

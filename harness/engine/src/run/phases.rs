@@ -303,9 +303,6 @@ impl Run {
     }
 
     fn heal(&mut self, now: Nanos, out: &mut Vec<Command>) {
-        if !matches!(self.phases.repair, Repair::Absent | Repair::Planned) {
-            return self.recover_after_repair(now, out);
-        }
         self.faults.heal_all(now, out);
         if self.awaited_command().is_some() {
             return;
@@ -321,13 +318,12 @@ impl Run {
             self.phases.healed_at = Some(now);
             return self.finish(now, out);
         }
+        if !self.is_repaired(now, out) {
+            return;
+        }
         if self.faults.all_done() && self.await_functions(now, out) {
             return;
         }
-        self.recover_after_repair(now, out);
-    }
-
-    pub(super) fn begin_recovery(&mut self, now: Nanos) {
         self.phases.enter(now, Phase::Recovery);
         self.phases.healed_at = Some(now);
         let quiet = self.live.as_ref().map_or(Nanos::ZERO, |live| live.fitting.quiet_time);

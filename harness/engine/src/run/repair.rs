@@ -44,15 +44,16 @@ impl Run {
         matches!(self.phases.repair, Repair::Due | Repair::Running)
     }
 
-    /// Begins the recovery, unless the steps must still end. Without them the copies need not
-    /// agree, so their failure ends the run.
-    pub(super) fn recover_after_repair(&mut self, now: Nanos, out: &mut Vec<Command>) {
+    /// Whether the steps have succeeded; otherwise it goes on with them. Without them the system
+    /// need not recover, so their failure ends the run.
+    pub(super) fn is_repaired(&mut self, now: Nanos, out: &mut Vec<Command>) -> bool {
         match &self.phases.repair {
+            Repair::Absent | Repair::Ended(None) => return true,
             Repair::Ended(Some(error)) => self.fail(now, error.clone(), out),
-            Repair::Absent | Repair::Ended(None) => self.begin_recovery(now),
             _ if self.interrupted => self.finish(now, out),
             Repair::Planned => self.phases.repair = Repair::Due,
             Repair::Due | Repair::Running => {}
         }
+        false
     }
 }

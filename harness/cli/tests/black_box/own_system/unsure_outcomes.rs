@@ -93,9 +93,10 @@ fn a_run_keeps_the_results_of_a_failed_transaction() {
         return;
     }
     let tribunal = Tribunal::new();
-    run(&tribunal, FAILING_BROKER, "nothing-lost", "broker")
+    run(&tribunal, FAILING_BROKER, "linearizable", "broker")
         .exits(2)
-        .prints("not tested: long-txn, txn-commit, assign, send-many");
+        .prints("linearizable only as nothing-lost")
+        .prints("Not tested: long-txn, txn-commit, assign, send-many");
     let history = fs::read_to_string(tribunal.store().join("latest/history.jsonl")).unwrap();
     assert!(history.contains("[770000,") && history.contains(r#"["abort"]"#), "{history}");
 }

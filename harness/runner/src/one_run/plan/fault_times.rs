@@ -86,7 +86,7 @@ pub(super) fn fitting(
     fitting.not_data = system.folder().map(|it| it.not_data().to_vec()).unwrap_or_default();
     fitting.has_at_most_two_nodes = system.folder().is_some() && system.nodes().max == 2;
     fitting.omissions = system.folder().map(|it| it.omissions(plan)).unwrap_or_default();
-    fitting.omissions.extend(system.folder().and_then(|it| it.untested_features(plan)));
+    fitting.omissions.extend(system.folder().iter().flat_map(|it| it.untested_features(plan)));
     fitting.omissions.extend(super::options::ignored_defaults(system));
     if let Some(folder) = system.folder().filter(|it| it.needs_containers()) {
         for container in folder.containers(plan).into_iter().take(plan.nodes.into()) {
