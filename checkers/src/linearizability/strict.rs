@@ -26,12 +26,15 @@ pub struct StrictlyLinearizable {
     linearizable: Box<dyn Checker>,
     /// Whether it also reports the violations of plain linearizability.
     is_alone: bool,
+    /// Whether reads may be stale, so that only changes can show a late write.
+    ignores_reads: bool,
 }
 
 impl StrictlyLinearizable {
     /// Judges keys as registers: read, write, cas.
     pub fn register() -> StrictlyLinearizable {
-        StrictlyLinearizable { linearizable: Box::new(Linearizable::register()), is_alone: true }
+        let linearizable = Box::new(Linearizable::register());
+        StrictlyLinearizable { linearizable, is_alone: true, ignores_reads: false }
     }
 
     /// Checker that finds only late writes, to run beside that of linearizability. It has no
@@ -40,13 +43,27 @@ impl StrictlyLinearizable {
     #[doc(hidden)]
     pub fn of_late_writes(object: Object) -> Option<StrictlyLinearizable> {
         let linearizable = judge_of(object, Promise::Linearizable)?;
-        object.can_be_strict().then_some(StrictlyLinearizable { linearizable, is_alone: false })
+        object.can_be_strict().then_some(StrictlyLinearizable {
+            linearizable,
+            is_alone: false,
+            ignores_reads: false,
+        })
+    }
+
+    /// Says whether reads may be stale. One that misses a change then does not show that the change
+    /// came late.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_stale_reads(self, ignores_reads: bool) -> StrictlyLinearizable {
+        StrictlyLinearizable { ignores_reads, ..self }
     }
 
     fn finding(&self, history: &History, budget: &Budget<'_>) -> Finding {
         let (mut given_up, mut undecided) = (0, None);
         let mut cost = Cost { operations: history.operations(), ..Cost::default() };
-        for (name, positions) in keys_with_given_up(history) {
+        for (name, mut positions) in keys_with_given_up(history) {
+            let is_read = |at: &u32| history.events()[*at as usize].function.is_read();
+            positions.retain(|at| !(self.ignores_reads && is_read(at)));
             let mut key = Key::new(history, positions, &*self.linearizable, budget);
             let answer = key.decide();
             given_up += key.given_up.len() as u64;
@@ -70,10 +87,15 @@ impl StrictlyLinearizable {
                 details: vec![DetailKind::NotJudged.line("late writes; no change was given up")],
                 ..finding(Verdict::Valid, "no server gave up a change".into())
             },
-            (None, count) => finding(
-                Verdict::Valid,
-                format!("servers gave up {}, and none happened later", plural(count, "change")),
-            ),
+            (None, count) => {
+                let summary = format!(
+                    "servers gave up {}, and none was seen to happen later",
+                    plural(count, "change")
+                );
+                let skipped = "late writes that only reads show, because reads may be stale";
+                let details = self.ignores_reads.then(|| DetailKind::NotJudged.line(skipped));
+                Finding { details: Vec::from_iter(details), ..finding(Verdict::Valid, summary) }
+            }
         }
     }
 }

@@ -108,6 +108,14 @@ fn a_stale_read_of_the_same_key_hides_no_late_write() {
 }
 
 #[test]
+fn a_read_that_may_be_stale_shows_no_late_write() {
+    let checker = StrictlyLinearizable::of_late_writes(Object::Register).unwrap();
+    let found = checker.with_stale_reads(true).check(&record(LATE_WRITE), &Budget::DEFAULT);
+    assert_eq!(found[0].verdict, Verdict::Valid);
+    assert!(found[0].details[0].contains("reads may be stale"), "{found:?}");
+}
+
+#[test]
 fn another_info_may_take_effect_at_any_time() {
     let found = judge(&StrictlyLinearizable::register(), &history(&lines(LATE_WRITE)));
     assert_eq!(found.verdict, Verdict::Valid);

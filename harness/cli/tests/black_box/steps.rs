@@ -232,7 +232,7 @@ fn writes_must_work_again_only_after_a_healed_step() {
     let set = |replicas| format!("{redis} config set min-replicas-to-write {replicas}");
     let fault =
         format!("[[fault]]\nname = 'fence'\ngroup = 'db'\nstart = ['sh', '-c', '{}']\n", set(1));
-    let steps = [step("unfence", "healed", &set(0), "group = 'db'"), fault];
+    let steps = [step("unfence", "healed", &(set(0) + " >>{here}/runs"), "group = 'db'"), fault];
     let file = tribunal.file("system.toml", &[HEAD, GROUPS, &steps.concat()].concat());
     let faults = r#"[{"id":1,"own":"fence","targets":"one","at":"500ms","lasts":"300ms"}]"#;
     let schedule = format!(r#"{{"tribunal_schedule":1,"faults":{faults}}}"#);
@@ -244,4 +244,6 @@ fn writes_must_work_again_only_after_a_healed_step() {
     let history = stored(&tribunal, "history.jsonl");
     let last_write = history.lines().rfind(|it| it.contains(r#""f":"write""#)).unwrap();
     assert!(last_write.contains(r#""type":"ok""#), "{last_write}");
+    let runs = fs::read_to_string(file.with_file_name("runs")).unwrap();
+    assert_eq!(runs, "OK\nOK\n", "the later writes need the step too");
 }

@@ -113,7 +113,9 @@ impl Obligations {
         if let Some(at) = self.checkers.iter().position(|it| it.0 == promise)
             && let Some(checker) = StrictlyLinearizable::of_late_writes(object)
         {
-            self.checkers.insert(at + 1, (promise, Box::new(checker)));
+            let may_be_stale = !self.is_binding(promise, &*self.checkers[at].1);
+            self.checkers
+                .insert(at + 1, (promise, Box::new(checker.with_stale_reads(may_be_stale))));
         }
         self
     }

@@ -50,6 +50,8 @@ pub(super) struct Phases {
     pub(super) healed_at: Option<Nanos>,
     pub(super) functions: AwaitedFunctions,
     pub(super) repair: Repair,
+    /// Whether its steps run a second time, for the changes that followed the first.
+    repairs_again: bool,
     pub(super) settling: Settling,
     /// `None` until every key has had one final read.
     pub(super) copies: Option<CopyReads>,
@@ -87,6 +89,7 @@ impl Phases {
             healed_at: None,
             functions: AwaitedFunctions::default(),
             repair: Repair::Absent,
+            repairs_again: false,
             settling: Settling::Skipped,
             copies: None,
             recovered: BTreeMap::new(),
@@ -321,7 +324,11 @@ impl Run {
         if !self.is_repaired(now, out) {
             return;
         }
-        if self.faults.all_done() && self.await_functions(now, out) {
+        if !self.phases.repairs_again && self.faults.all_done() && self.await_functions(now, out) {
+            return self.phases.repair.note_load();
+        }
+        if self.phases.repair == Repair::Outdated {
+            (self.phases.repair, self.phases.repairs_again) = (Repair::Due, true);
             return;
         }
         self.phases.enter(now, Phase::Recovery);

@@ -17,6 +17,17 @@ pub(super) enum Repair {
     Running,
     /// They have ended, with this error if one failed.
     Ended(Option<String>),
+    /// They have succeeded, and the load has gone on since.
+    Outdated,
+}
+
+impl Repair {
+    /// Notes that the load goes on after the last heal.
+    pub(super) fn note_load(&mut self) {
+        if *self == Repair::Ended(None) {
+            *self = Repair::Outdated;
+        }
+    }
 }
 
 impl Run {
@@ -48,7 +59,7 @@ impl Run {
     /// need not recover, so their failure ends the run.
     pub(super) fn is_repaired(&mut self, now: Nanos, out: &mut Vec<Command>) -> bool {
         match &self.phases.repair {
-            Repair::Absent | Repair::Ended(None) => return true,
+            Repair::Absent | Repair::Ended(None) | Repair::Outdated => return true,
             Repair::Ended(Some(error)) => self.fail(now, error.clone(), out),
             _ if self.interrupted => self.finish(now, out),
             Repair::Planned => self.phases.repair = Repair::Due,

@@ -66,8 +66,8 @@ enum When {
     /// Once, when the step's group is ready; without `group`, when all groups are. Clients wait for
     /// the step. By default on the first node.
     Ready,
-    /// Once, after the load and the last heal, for example to repair the copies. The final reads
-    /// wait for the step. By default on the first node.
+    /// After the load and the last heal, for example to repair the copies, and again if the load
+    /// has to go on. The final reads wait for the step. By default on the first node.
     Healed,
     /// After the final reads, while the nodes still run. By default on the first node.
     Check,
