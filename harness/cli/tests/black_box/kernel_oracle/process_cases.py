@@ -343,10 +343,12 @@ def a_hurried_read_of_a_socket_does_not_wait() -> object:
         socket.create_server(("127.0.0.1", 0)) as server,
         socket.create_connection(server.getsockname()) as ours,
     ):
-        try:
-            return os.preadv(ours.fileno(), [bytearray(1)], -1, os.RWF_NOWAIT)
-        except BlockingIOError as error:
-            return error.errno
+        # Some builds of Python cannot pass flags to this call.
+        buffer, no_wait = ctypes.create_string_buffer(1), 8
+        vector = struct.pack("PN", ctypes.addressof(buffer), 1)
+        return LIBC.preadv2(
+            ours.fileno(), vector, 1, ctypes.c_long(-1), no_wait
+        ), ctypes.get_errno()
 
 
 @case

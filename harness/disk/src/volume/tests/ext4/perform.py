@@ -8,6 +8,7 @@ import sys
 import time
 
 WAIT, WRITE_AND_WAIT = 1, 7
+RWF_DSYNC, RWF_SYNC = 2, 4
 CLOCK_REALTIME_COARSE = 5
 libc = ctypes.CDLL(None, use_errno=True)
 files: list[int] = []
@@ -30,8 +31,12 @@ def change_file(call: str, fd: int, start: int, length: int, number: int) -> Non
         os.sched_yield()
     match call:
         case "write" | "write-dsync" | "write-sync":
-            flags = {"write": 0, "write-dsync": os.RWF_DSYNC, "write-sync": os.RWF_SYNC}[call]
-            os.pwritev(fd, [data], start, flags)
+            # Some builds of Python cannot pass flags to this call.
+            flags = {"write": 0, "write-dsync": RWF_DSYNC, "write-sync": RWF_SYNC}[call]
+            buffer = ctypes.create_string_buffer(data, length)
+            vector = (ctypes.c_size_t * 2)(ctypes.addressof(buffer), length)
+            if libc.pwritev2(fd, vector, 1, ctypes.c_long(start), flags) < 0:
+                raise OSError(ctypes.get_errno(), "pwritev2")
         case "write-direct":
             with mmap.mmap(-1, length) as aligned:
                 aligned[:] = data
