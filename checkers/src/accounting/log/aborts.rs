@@ -31,7 +31,11 @@ pub(super) fn never_succeeded(steps: &Steps<'_>) -> impl Iterator<Item = String>
         let is_function = name == "assign";
         let mut tries = key_calls.calls.iter().filter(|call| match is_function {
             true => key_calls.function(call) == name,
-            false => has_step(key_calls, call, name) && !has_step(key_calls, call, "abort"),
+            // Jepsen writes a plain poll as a transaction too.
+            false => {
+                let has = |name| has_step(key_calls, call, name);
+                has(name) && has("send") && !has("abort")
+            }
         });
         let kind = if is_function { "" } else { "transactions with the step " };
         let is_futile = tries.clone().next().is_some() && !tries.any(is_ok);
