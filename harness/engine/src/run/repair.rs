@@ -36,7 +36,7 @@ impl Run {
         self.phases.repair = Repair::Planned;
     }
 
-    /// Returns true once, when the driver must start the steps.
+    /// Returns true when the driver must start the steps, once each time that they are due.
     pub(crate) fn takes_repair(&mut self) -> bool {
         let begins =
             self.phases.repair == Repair::Due && self.threads.in_progress().next().is_none();

@@ -107,12 +107,16 @@ impl Run {
     /// notice one. `None` unless such a fault had an effect.
     fn notice_gate(&self, live: &Live, family: FaultFamily) -> Option<Gate> {
         let notice = live.time_to_notice(family)?;
-        let drawn = self.faults.entries().iter().zip(&live.fitting.nemeses);
-        // A slow node still sends heartbeats.
-        let fitted =
-            drawn.filter(|(_, it)| it.has_fitted_length() && !it.slows_nodes()).map(|it| it.0);
-        let met = fitted.filter(|it| it.name() == family.as_str() && it.record.is_effective());
-        let longest = met.map(FaultEntry::lasted).max()?;
+        let longest_of = |is_slow: bool| {
+            let drawn = self.faults.entries().iter().zip(&live.fitting.nemeses);
+            let fitted =
+                drawn.filter(|(_, it)| it.has_fitted_length() && it.slows_nodes() == is_slow);
+            let entries = fitted.map(|it| it.0);
+            let met = entries.filter(|it| it.name() == family.as_str() && it.record.is_effective());
+            met.map(FaultEntry::lasted).max()
+        };
+        // A slow node still sends heartbeats, so it counts only if no other fault had an effect.
+        let longest = longest_of(false).or_else(|| longest_of(true))?;
         let figure = format!("the longest lasted {longest}, and the system needs {notice}");
         let kind = GateKind::Noticed(family.as_str().into());
         Some(Gate::new(kind, longest > notice, figure, live.longer_faults()))
