@@ -24,6 +24,13 @@ jobs:
           fetch-depth: 0
       # Ubuntu forbids user namespaces, and the tests of that cluster would skip.
       - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-go@v7
+        with:
+          go-version: "1.27"
+          cache: false
       - env:
           BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
         run: .ci/run --since "$BASE"

@@ -144,6 +144,9 @@ jobs:
           persist-credentials: false
       # Ubuntu forbids user namespaces, in which Consul runs.
       - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       - name: install and test the system
         timeout-minutes: 60
         env:
@@ -187,6 +190,9 @@ jobs:
         with:
           persist-credentials: false
       - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       - name: hunt for the published finding, and in its control
         timeout-minutes: 60
         env:
@@ -216,6 +222,9 @@ jobs:
         with:
           persist-credentials: false
       - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       - name: run each seed twice, and in namespaces
         timeout-minutes: 110
         run: exec scripts/nightly/virtual 10 "$NIGHT"
@@ -267,6 +276,9 @@ jobs:
           persist-credentials: false
       # The rigs change no setting of the machine themselves.
       - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       - run: .ci/as-root modprobe --all overlay br_netfilter
       - env:
           SCENARIOS: ${{ matrix.scenarios }}
@@ -281,6 +293,13 @@ jobs:
         with:
           persist-credentials: false
       - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-go@v7
+        with:
+          go-version: "1.27"
+          cache: false
       - env:
           TRIBUNAL_FULL_TESTS: "1"
         run: .ci/run
@@ -317,6 +336,9 @@ jobs:
           persist-credentials: false
       # Ubuntu forbids user namespaces, in which the virtual cells run.
       - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
       - run: exec scripts/nightly/run --matrix --night "$NIGHT"
       - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
