@@ -89,6 +89,16 @@ fn invalid(checker: &str, script: &str, anomaly: &str) -> Finding {
 }
 
 #[test]
+fn a_read_that_goes_back_behind_an_open_write_is_stale() {
+    let name = "register";
+    invalid(name, "1 write 1\n2 read ok 1\n2 read ok nil", "stale read");
+    invalid(name, "1 write 1\n2 read ok 1\n2 read ok nil\n1 ok", "stale read");
+    let chain = "1 write 1\n3 cas [1 2]\n4 cas [2 3]\n2 read ok 3\n2 read ok 1";
+    invalid(name, chain, "stale read");
+    valid(name, &format!("5 write 3\n{chain}"));
+}
+
+#[test]
 fn set_anomalies_have_their_classes() {
     let name = "set-linearizable";
     valid(name, "1 add 5 ok 5\n1 contains 5 ok true\n1 remove 5 ok\n1 contains 5 ok false");

@@ -56,6 +56,10 @@ pub(crate) enum Anomaly {
     /// second, began. `other.0` saw or wrote the second value, and ended before `other.1`, which
     /// saw or wrote the first, began.
     BackInTime { one: (usize, usize), other: (usize, usize), values: (Datum, Datum) },
+    /// `reader` saw a value that the cell had only before the one that `earlier` saw, although it
+    /// began after `earlier` had ended. That value is the initial one, or a chain of cas leads from
+    /// it to the other. No write of the later value need have ended.
+    Reverted { reader: usize, earlier: usize },
     /// No condition above holds.
     Other,
 }
@@ -74,7 +78,8 @@ impl Anomaly {
             | Anomaly::MissingAppend { .. }
             | Anomaly::Superseded { .. }
             | Anomaly::Shrunk { .. }
-            | Anomaly::BackInTime { .. } => STALE_READ,
+            | Anomaly::BackInTime { .. }
+            | Anomaly::Reverted { .. } => STALE_READ,
             Anomaly::Other => NOT_LINEARIZABLE,
         }
     }
@@ -92,7 +97,8 @@ impl Anomaly {
             | Anomaly::MissingAppend { .. }
             | Anomaly::Superseded { .. }
             | Anomaly::Shrunk { .. }
-            | Anomaly::BackInTime { .. } => "showed an older state",
+            | Anomaly::BackInTime { .. }
+            | Anomaly::Reverted { .. } => "showed an older state",
             Anomaly::Other => "has no legal order",
         }
     }
@@ -131,6 +137,7 @@ pub(crate) fn classify(conflict: &[Operation], all: &[Operation]) -> Anomaly {
         .or_else(|| key.superseded())
         .or_else(|| key.shrunk())
         .or_else(|| key.back_in_time())
+        .or_else(|| key.reverted())
         .unwrap_or(Anomaly::Other)
 }
 
@@ -452,5 +459,26 @@ impl<'a> ClassifiedKey<'a> {
             let values = ((*u).clone(), (*v).clone());
             unique.then_some(Anomaly::BackInTime { one: *one, other: *other, values })
         })
+    }
+
+    fn reverted(&self) -> Option<Anomaly> {
+        let observers = self.observers();
+        observers.iter().find_map(|&(reader, old)| {
+            let (earlier, _) = observers.iter().find(|&&(earlier, new)| {
+                self.conflict[earlier].precedes(&self.conflict[reader]) && self.is_older(old, new)
+            })?;
+            Some(Anomaly::Reverted { reader, earlier: *earlier })
+        })
+    }
+
+    /// Whether the cell has `old` only before `new`, whenever the writes take effect.
+    fn is_older(&self, old: &'a Datum, new: &'a Datum) -> bool {
+        let replaced = |value: &&'a Datum| {
+            let cas = self.conflict.iter().find(|it| it.value_written() == Some(*value))?;
+            let CellInput::Cas(expected, _) = &cas.input else { return None };
+            (self.is_past(cas) && self.is_unique(value)).then_some(expected)
+        };
+        let mut chain = std::iter::successors(Some(new), replaced).take(CONFLICT_MAX);
+        old != new && self.is_unique(old) && (*old == Datum::NIL || chain.any(|it| it == old))
     }
 }

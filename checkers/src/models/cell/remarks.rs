@@ -32,6 +32,7 @@ impl Kind<Cell> for Anomaly {
                 text.shrunk((*earlier, *reader), *source, token)
             }
             Anomaly::BackInTime { one, other, values } => text.back_in_time(*one, *other, values),
+            Anomaly::Reverted { reader, earlier } => text.reverted(*earlier, *reader),
             Anomaly::Other => None,
         }
     }
@@ -224,6 +225,23 @@ impl ConflictText<'_> {
             before(one, &first, &second)?,
             before(other, &second, &first)?,
             "each of the two was there only once, so it cannot be both: a contradiction".to_owned(),
+        ])
+    }
+
+    fn reverted(&self, earlier: usize, reader: usize) -> Option<Vec<String>> {
+        let (one, other) = (self.name(earlier)?, self.name(reader)?);
+        let (new, old) = (self.seen(earlier)?, self.seen(reader)?);
+        let order = match self.operation(reader).observes() == Some(&Datum::NIL) {
+            true => format!("nothing writes {old}: it was there only before the first change;"),
+            false => format!("{old} was there only once, and only cas lead from it to {new};"),
+        };
+        Some(vec![
+            order,
+            format!(
+                "{one} saw {new}, and ended {}before {other} began;",
+                self.gap(earlier, reader)
+            ),
+            format!("yet {other} saw {old}: a contradiction"),
         ])
     }
 
