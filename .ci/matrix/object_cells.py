@@ -30,6 +30,13 @@ class Planted(Enum):
     DROPPED_WRITES = "dropped-writes"
     # The nodes refuse every change, and answer all else.
     REFUSED_CHANGES = "refused-changes"
+    # Only n2 does, or only partition 1.
+    REFUSING_NODE = "refusing-node"
+    REFUSING_PARTITION = "refusing-partition"
+    # As `DATA_LOSS`, but only if the nodes were down for longer than `times.notice`.
+    LOSS_AFTER_NOTICE = "loss-after-notice"
+    # n2 answers reads with the data of the restart.
+    FROZEN_COPY = "frozen-copy"
     # A broker forgets the commits so far, and keeps later ones.
     FORGOTTEN_COMMITS = "forgotten-commits"
 
@@ -149,7 +156,20 @@ def partial_defects(workload: str) -> list[ObjectCell]:
     # one key adds no write after its load.
     awaits_changes = workload not in ("lock", "consensus", *CONVERGENT)
     defects = [Planted.REFUSED_CHANGES] if awaits_changes else []
+    defects += [Planted.REFUSING_NODE] if awaits_changes else []
+    defects += [Planted.REFUSING_PARTITION] if workload in ("log", "broker") else []
     defects += [Planted.FORGOTTEN_COMMITS] if workload == "broker" else []
+    return [ObjectCell(defect, workload, Use.RUN) for defect in defects]
+
+
+def late_defects(workload: str) -> list[ObjectCell]:
+    """Defects that need a long fault, or that may show only at the end of a run."""
+    defects = [Planted.LOSS_AFTER_NOTICE]
+    # Old balances have the right sum, and ids have no reads.
+    if workload not in ("bank", "rebalance", "unique-ids"):
+        defects.append(Planted.DROPPED_WRITES)
+        # Polls may be stale, and a lock has no reads.
+        defects += [] if workload in ("log", "broker", "lock") else [Planted.FROZEN_COPY]
     return [ObjectCell(defect, workload, Use.RUN) for defect in defects]
 
 
@@ -171,7 +191,8 @@ def on_processes() -> list[ObjectCell]:
 
 
 def object_cells() -> list[ObjectCell]:
-    virtual = [second_defects(it) + occasional_defects(it) + partial_defects(it) for it in OBJECTS]
+    kinds = (second_defects, occasional_defects, partial_defects, late_defects)
+    virtual = [kind(workload) for workload in OBJECTS for kind in kinds]
     return [cell for cells in (*virtual, on_processes()) for cell in cells]
 
 
@@ -186,5 +207,8 @@ SAMPLED = (
     "correct/broker/virtual/regression",
     "forgotten-commits/broker/virtual/run",
     "refused-changes/list-append/virtual/run",
+    "loss-after-notice/queue/virtual/run",
+    "refusing-node/write-skew/virtual/run",
+    "refusing-partition/log/virtual/run",
     "sometimes-dropped-writes/broker/virtual/*",
 )

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from inputs import LOG
 from object_cells import CONVERGENT, Cluster, ObjectCell, Planted, Use
+from object_server import NOTICE
 from objects import OBJECTS, Bank, Tables
 
 HERE = Path(__file__).resolve().parent
@@ -22,7 +23,7 @@ RUNS = {Use.BATCH: 8, Use.HUNT: 8, Use.REGRESSION: 3}
 SYSTEM = """name = "objects"
 nodes = {{ min = {nodes}, max = {nodes}, default = {nodes} }}
 ports = {{ client = 7400 }}
-times = {{ failover = "never" }}
+times = {{ failover = "never"{notice} }}
 workloads = ["{workload}"]
 # The log tells runs apart only by their order.
 parallel = false
@@ -53,6 +54,7 @@ def write_system(cell: ObjectCell, folder: Path, switches: list[str]) -> None:
     server += ["{listen.client}", "{first.client}", *switches]
     text = SYSTEM.format(
         nodes=cell.nodes,
+        notice=f', notice = "{NOTICE}s"' if cell.defect is Planted.LOSS_AFTER_NOTICE else "",
         workload=cell.workload,
         python=json.dumps(sys.executable),
         client=json.dumps(["-BES", str(HERE / "object_client.py")]),
@@ -73,8 +75,18 @@ def arguments(cell: ObjectCell, use: Use, folder: Path, seed: int) -> list[str]:
     # Until a counter has had time to converge, a missing add may only be late.
     recovery_limit = "15s" if cell.workload in ("pn-counter", "g-counter") else "1s"
     # Only many refusals rule out chance.
-    recovery_limit = "5s" if cell.defect is Planted.REFUSED_CHANGES else recovery_limit
+    refusals = (Planted.REFUSED_CHANGES, Planted.REFUSING_NODE)
+    recovery_limit = "5s" if cell.defect in refusals else recovery_limit
+    # A partition gets few of the sends, and a frozen copy may only be late too.
+    is_slow = cell.defect in (Planted.REFUSING_PARTITION, Planted.FROZEN_COPY)
+    recovery_limit = "15s" if is_slow else recovery_limit
     settings |= {"recovery-limit": recovery_limit, "operation-timeout": "2s"}
+    if cell.defect is Planted.LOSS_AFTER_NOTICE:
+        # Tribunal must choose the lengths itself.
+        del settings["time-limit"]
+        settings |= {"nemesis": "kill:all", "rate": rate // 4}
+    elif use is Use.RUN and cell.defect in (Planted.DROPPED_WRITES, Planted.FROZEN_COPY):
+        settings |= {"time-limit": LOAD_OF_MANY_RUNS}
     options = {"keys": str(KEYS)}
     if cell.workload == "rw-register":
         # With single steps, a stale read and a loss are the same anomaly.
@@ -93,6 +105,8 @@ def arguments(cell: ObjectCell, use: Use, folder: Path, seed: int) -> list[str]:
         test |= {"failed": "5 of 10 runs", "runs": RUNS[use], "effective_faults": 1, "plan": plan}
         (folder / "regression.json").write_text(json.dumps(test))
         return ["run", *SYSTEM_FLAGS, "--plan=regression.json"]
+    if "nemesis" in settings:
+        return ["run", *flags]
     (folder / "schedule.json").write_text(json.dumps(SCHEDULE))
     flags += [f"--runs={RUNS[use]}"] if use is Use.BATCH else []
     return ["run", *flags, "--schedule=schedule.json"]

@@ -17,12 +17,14 @@ from typing import Any
 from object_client import Connection, address_of
 from objects import OBJECTS, Refusal, Store, Tables
 
-JOURNAL, SPARED = "journal", "spared"
+JOURNAL, SPARED, ALIVE, NOTICED = "journal", "spared", "alive", "noticed"
 # Seconds from a node's first operation to a defect that needs no fault. A late one comes just after
 # the time of the kill, so only a run without that kill has it.
 EARLY, LATE = 0.2, 1.05
 # None comes after this time, because a wrong final read would be lasting damage.
 LATEST = 1.35
+# Seconds after which a node counts as down. Drawn faults are shorter, unless a folder states this.
+NOTICE = 9
 # Two other clients can each have a change under way, so a stale answer must be older than that.
 STALE_CHANGES = 3
 # Message and function. The traces end with the same lines, as those of one program usually do.
@@ -59,6 +61,10 @@ class Node:
         self.log, self.name, self.first = log, name, first
         self.was_restarted = os.path.exists(JOURNAL)
         self.journal = os.open(JOURNAL, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o644)
+        if os.path.exists(ALIVE) and time.time() - os.stat(ALIVE).st_mtime > NOTICE:
+            os.makedirs(NOTICED, exist_ok=True)
+        # A later restart must not bring the data back.
+        self.was_noticed = os.path.exists(NOTICED)
         self.shown: set[str] = set()
         self.began: float | None = None
         # Every state that a correct server would have had, and the one that this server has.
@@ -96,8 +102,10 @@ class Node:
         return self.was_restarted and defect in self.switches
 
     @property
-    def has_lost_data(self) -> bool:
-        return self.has_since_restart("data-loss") or self.has_since_restart("unread-loss")
+    def loss(self) -> str | None:
+        """The defect by which the restart has lost the data."""
+        defects = ["data-loss", "unread-loss", *(["loss-after-notice"] * self.was_noticed)]
+        return next(filter(self.has_since_restart, defects), None)
 
     def is_due(self, defect: str) -> bool:
         """Whether it is time for a defect that needs no fault."""
@@ -116,7 +124,7 @@ class Node:
         if not request:
             return {"type": "ok"}
         if self.name == "n1":
-            return self.perform(request[0], tuple(request[1:]))
+            return self.perform(request[0], tuple(request[1:5]), via=request[5:] or [self.name])
         if self.name == "n2" and self.is_due("crash"):
             self.crash("crash")
         if self.name == "n2" and self.has_since_restart("stuck-node"):
@@ -129,7 +137,7 @@ class Node:
             connection = Connection(self.first)
         except OSError:
             return REFUSED
-        answer = connection.ask(request)
+        answer = connection.ask([*request, self.name])
         connection.socket.close()
         return answer
 
@@ -138,27 +146,41 @@ class Node:
         with open(JOURNAL) as journal:
             for line in journal:
                 store.apply(*json.loads(line))
-        self.states, self.store = [store], store.after_loss() if self.has_lost_data else store
+        self.states, self.store = [store], store.after_loss() if self.loss else store
         if self.has_since_restart("forgotten-commits") and store.data.pop("committed", None):
             self.show("forgotten-commits")
 
-    def perform(self, workload: str, call: Call) -> dict[str, Any]:
+    def perform(self, workload: str, call: Call, via: list[str]) -> dict[str, Any]:
         if not self.states:
             self.recover(workload)
         if self.has_since_restart("no-recovery"):
             self.show("no-recovery")
             return REFUSED
+        if "loss-after-notice" in self.switches:
+            with open(ALIVE, "w") as alive:
+                alive.write("alive")
         right, correct = attempt(self.states[-1], call)
         answer, store = attempt(self.store, call)
         is_change = correct.data != self.states[-1].data
-        if is_change and self.has_since_restart("refused-changes"):
-            self.show("refused-changes")
-            return REFUSED
+        refusals = {
+            "refused-changes": True,
+            "refusing-node": via == ["n2"],
+            "refusing-partition": correct.data.get(1) != self.states[-1].data.get(1),
+        }
+        for defect, applies in refusals.items():
+            if is_change and applies and self.has_since_restart(defect):
+                self.show(defect)
+                return REFUSED
         if answer != right and self.has_since_restart("unread-loss"):
             self.show("unread-loss")
             return REFUSED
-        if answer != right and self.has_since_restart("data-loss"):
-            self.show("data-loss")
+        if answer != right and self.loss:
+            self.show(self.loss)
+        if via == ["n2"] and not is_change and self.has_since_restart("frozen-copy"):
+            old, after = attempt(self.states[0], call)
+            if old != right and after.data == self.states[0].data:
+                self.show("frozen-copy")
+                return old
         # Every transaction of this workload writes, so its wrong read comes with a right write.
         may_write = workload == "write-skew"
         # Stale transactions have many names. Only if all are known does a loss bring no new one.
@@ -179,7 +201,7 @@ class Node:
             self.show("dropped-writes")
             return right
         # Later writes must not cover a loss that no read has shown. With one key, the next would.
-        lost_only_key = self.has_lost_data and workload == "lww-register"
+        lost_only_key = self.loss and workload == "lww-register"
         if not lost_only_key and not self.has_since_restart("unread-loss"):
             self.store = store
         return answer

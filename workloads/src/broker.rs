@@ -212,11 +212,14 @@ impl Generator for GroupMembers {
         };
     }
 
-    fn is_empty_answer(&self, thread: u32, operation: &Operation, result: &Value) -> bool {
-        let is_assigned = self.members.get(thread as usize).is_some_and(|it| it.is_assigned);
+    fn is_empty_answer(&self, operation: &Operation, result: &Value) -> bool {
         operation.function == Function::Poll
             && operation.key.is_nil()
-            && (is_assigned || last_offsets(result).is_empty())
+            && last_offsets(result).is_empty()
+    }
+
+    fn is_assigned(&self, thread: u32) -> bool {
+        self.members.get(thread as usize).is_some_and(|it| it.is_assigned)
     }
 
     fn final_reads(&self) -> Vec<Operation> {

@@ -98,6 +98,8 @@ pub struct MixGenerator {
     touched: Vec<bool>,
     /// Value last seen in the register of each slot. Kept only for workloads with a cas.
     seen: Vec<Option<Value>>,
+    /// Whether the latest send to the key of each slot did not end `ok`.
+    refuses: Vec<bool>,
     /// `None` if one poll returns all messages of a log.
     final_polls: Option<FinalPolls>,
 }
@@ -113,6 +115,7 @@ impl MixGenerator {
             threads: (0..options.concurrency).map(thread).collect(),
             touched: vec![false; keys.count()],
             seen: vec![None; keys.count()],
+            refuses: vec![false; keys.count()],
             final_polls: options.has_stale_polls.then(FinalPolls::default),
             keys,
         }
@@ -143,7 +146,9 @@ impl Generator for MixGenerator {
         let mut arguments = Arguments { thread, number, threads, values, seen };
         let value = (self.mix.argument)(function, &mut arguments);
         let key = self.keys.key(slot) as i64;
-        self.touched[slot] = self.mix.uses.is_none_or(|limit| !self.keys.count_use(slot, limit));
+        // A new partition would hide that this one never takes a message again.
+        let limit = self.mix.uses.filter(|_| !self.refuses[slot]);
+        self.touched[slot] = limit.is_none_or(|limit| !self.keys.count_use(slot, limit));
         if !self.touched[slot] {
             self.seen[slot] = None;
         }
@@ -159,10 +164,13 @@ impl Generator for MixGenerator {
         if let Some(polls) = &mut self.final_polls {
             polls.completed(thread, key, operation, outcome);
         }
-        if has_cas
-            && let Some(slot) = u64::try_from(key).ok().and_then(|key| self.keys.slot_of(key))
-            && let Some(value) = value_after(operation, outcome)
-        {
+        let Some(slot) = u64::try_from(key).ok().and_then(|key| self.keys.slot_of(key)) else {
+            return;
+        };
+        if operation.function == Function::Send {
+            self.refuses[slot] = !matches!(outcome, Outcome::Ok(_));
+        }
+        if has_cas && let Some(value) = value_after(operation, outcome) {
             self.seen[slot] = Some(value);
         }
     }

@@ -3,97 +3,24 @@
 //! The recovery and the final reads use only one function, so a system that refuses another one
 //! forever would pass them.
 
-use std::collections::BTreeMap;
+mod kind;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::Command;
-use tribunal_history::{ErrorClass, Function, Nanos, Object, Operation, Outcome};
+use tribunal_history::{ErrorClass, Function, Nanos, NodeId, Outcome, Value};
 
-use super::threads::is_change;
 use super::{Outstanding, Run};
+use kind::{FAILURES_MIN, Part};
+pub(super) use kind::{Kind, Outcomes};
 
-/// Number of successes that must have failed to appear before a function counts as stuck.
-const FAILURES_MIN: u64 = 10;
 /// Number of other operations after which the load is taken to have dropped a function.
 const OTHERS_MAX: u64 = 100;
-/// Longest wait for a system that answers nothing at all. The recovery then waits for it.
+/// The same for a rare function that has failed since the heal: this many of its usual intervals,
+/// and at most this many times [`OTHERS_MAX`].
+const INTERVALS_MAX: u64 = 10;
+/// Longest wait for a system or a node that answers nothing at all. The recovery then waits for it.
 const SILENCE_MAX: Nanos = Nanos::from_secs(2);
-
-/// Operations that work or fail together.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Kind {
-    function: Function,
-    /// Tells the transactions that write from those that only read.
-    is_change: bool,
-    /// Tells the polls of a partition from those of a consumer group.
-    has_key: bool,
-    /// Step by which a transaction of a broker needs its consumer group.
-    step: Option<&'static str>,
-}
-
-impl Kind {
-    fn of(operation: &Operation) -> Kind {
-        let has_key = operation.function == Function::Poll && !operation.key.is_nil();
-        let steps = operation.value.as_array().filter(|_| operation.function == Function::Txn);
-        let names = steps.unwrap_or_default().iter().filter_map(|it| it.as_array()?.first());
-        let has = |name: &&str| names.clone().any(|it| it.as_text() == Some(name));
-        let step = ["commit", "poll"].into_iter().find(has);
-        Kind { function: operation.function, is_change: is_change(operation), has_key, step }
-    }
-
-    pub(super) const fn is_plain_write(self) -> bool {
-        use Function::{Add, Append, Enqueue, Put, Send, Write};
-        matches!(self.function, Write | Put | Append | Add | Enqueue | Send)
-    }
-
-    /// Whether a healthy system may refuse it every time, as a `cas` that expects an old value.
-    fn may_be_refused(self, object: Object) -> bool {
-        use Function::{Cas, Delete, Dequeue, Peek, Pop, Remove};
-        match object {
-            // The first proposal for each new key wins.
-            Object::Consensus => false,
-            Object::Catalog | Object::Jobs => !self.is_plain_write(),
-            _ => matches!(self.function, Cas | Delete | Dequeue | Peek | Pop | Remove),
-        }
-    }
-}
-
-/// Successes and failures of one kind of operation, counted from its first success.
-#[derive(Default)]
-pub(super) struct Outcomes {
-    successes: u64,
-    /// Number of failures before the last success.
-    earlier_failures: u64,
-    /// Number of failures since then.
-    pub(super) failures: u64,
-    /// Whether the last of them was an empty answer.
-    was_empty: bool,
-    /// Invocation of the last success.
-    worked: Nanos,
-    /// Invocations of the first and the last failure since then.
-    failed: Option<(Nanos, Nanos)>,
-    /// Whether another kind succeeded after [`FAILURES_MIN`] of these failures.
-    fails_alone: bool,
-    /// Value of [`AwaitedFunctions::count`] at its last operation.
-    last: u64,
-}
-
-impl Outcomes {
-    /// Whether chance cannot explain the failures, at the share of successes that the kind had.
-    pub(super) const fn is_stuck(&self, kind: Kind) -> bool {
-        let tries = self.successes + if kind.is_plain_write() { 0 } else { self.earlier_failures };
-        self.failures * self.successes >= FAILURES_MIN * tries
-    }
-
-    /// Words for one operation that succeeds.
-    pub(super) fn name(&self, kind: Kind) -> String {
-        match kind.function {
-            Function::Txn if let Some(step) = kind.step => format!("txn with {step}"),
-            Function::Txn if kind.is_change => "writing txn".to_owned(),
-            function if self.was_empty => format!("{function} with messages"),
-            function => function.to_string(),
-        }
-    }
-}
 
 /// State by which the run decides which functions it must still try after the last heal.
 #[derive(Default)]
@@ -101,8 +28,10 @@ pub(super) struct AwaitedFunctions {
     kinds: BTreeMap<Kind, Outcomes>,
     /// Number of operations that have ended.
     count: u64,
-    /// Latest invocation of an operation that ended `ok`.
-    answered: Option<Nanos>,
+    /// For each node, the latest invocation of an operation that ended `ok`.
+    answered: BTreeMap<NodeId, Nanos>,
+    /// Nodes that accepted a change before the first fault.
+    first_writers: BTreeSet<NodeId>,
     /// Beginning of the wait; `None` unless it has begun.
     pub(super) since: Option<Nanos>,
     /// Thread that sends a probe during the wait. The generator knows nothing of that operation.
@@ -112,51 +41,94 @@ pub(super) struct AwaitedFunctions {
 }
 
 impl AwaitedFunctions {
-    /// Kinds for which the run has waited in vain.
+    /// Kinds for which the run has waited in vain. A failure of the whole system explains those of
+    /// its parts, which are left out.
     pub(super) fn in_vain(&self) -> impl Iterator<Item = (Kind, &Outcomes)> {
-        let given_up = self.given_up.iter().map(|kind| (*kind, &self.kinds[kind]));
-        given_up.filter(|(_, outcomes)| outcomes.failures > 0)
+        let fails = |kind: &Kind| self.given_up.contains(kind) && self.kinds[kind].failures > 0;
+        let failing = self.given_up.iter().filter(move |kind| fails(kind));
+        let own = failing.filter(move |kind| kind.part.is_none() || !fails(&kind.with_part(None)));
+        own.map(|kind| (*kind, &self.kinds[kind]))
     }
 }
 
 impl Run {
-    /// Counts the outcome of an operation.
-    pub(super) fn note_function(&mut self, done: &Outstanding, outcome: &Outcome) {
-        if !self.has_foreign_nodes() || self.generator.is_on_single_key(&done.operation) {
+    /// Kinds to which an operation belongs: that of the whole system, and then those of its parts.
+    fn kinds_of(&self, it: &Outstanding) -> impl Iterator<Item = Kind> + use<> {
+        let whole = Kind::of(&it.operation, self.generator.is_assigned(it.thread));
+        let node = self.threads.all[it.thread as usize].node;
+        let node = whole.only_changes(self.object).then_some(Part::Node(node));
+        let partition = match (it.operation.function, &it.operation.key) {
+            (Function::Send, Value::Int(number)) => Some(Part::Partition(*number)),
+            _ => None,
+        };
+        let parts = node.into_iter().chain(partition).map(move |it| whole.with_part(Some(it)));
+        std::iter::once(whole).chain(parts)
+    }
+
+    /// Counts the outcome of an operation on this node.
+    pub(super) fn note_function(&mut self, node: NodeId, done: &Outstanding, outcome: &Outcome) {
+        if !self.has_foreign_nodes() {
             return;
         }
-        let kind = Kind::of(&done.operation);
-        let is_empty =
-            |result| self.generator.is_empty_answer(done.thread, &done.operation, result);
+        let (whole, kinds) = (Kind::of(&done.operation, false), self.kinds_of(done));
+        let is_first = || self.faults.entries().iter().all(|it| it.record.begun.is_none());
+        if matches!(outcome, Outcome::Ok(_))
+            && whole.only_changes(self.object)
+            && !self.phases.functions.first_writers.contains(&node)
+            && is_first()
+        {
+            self.phases.functions.first_writers.insert(node);
+        }
+        if self.generator.is_on_single_key(&done.operation) {
+            return;
+        }
+        let is_empty = |result| self.generator.is_empty_answer(&done.operation, result);
         let (has_worked, was_empty) = match outcome {
             Outcome::Ok(result) => (!is_empty(result), is_empty(result)),
-            Outcome::Fail(ErrorClass::Rejected) => (kind.may_be_refused(self.object), false),
+            Outcome::Fail(ErrorClass::Rejected) => (whole.may_be_refused(self.object), false),
             Outcome::Fail(_) | Outcome::Info(_) => (false, false),
         };
         // A lock whose holder has crashed may block all others forever.
-        let is_awaited =
-            kind != Kind::of(&self.probe) && (kind.is_plain_write() || !self.may_hold_locks());
+        let is_awaited = whole != Kind::of(&self.probe, false)
+            && (whole.is_plain_write() || !self.may_hold_locks());
         let functions = &mut self.phases.functions;
         functions.count += 1;
         if let Outcome::Ok(_) = outcome {
-            functions.answered = functions.answered.max(Some(done.invoked));
+            let answered = functions.answered.entry(node).or_default();
+            *answered = done.invoked.max(*answered);
             let failing = functions.kinds.values_mut().filter(|it| it.failures >= FAILURES_MIN);
             failing.for_each(|it| it.fails_alone = true);
         }
-        if has_worked && is_awaited {
-            let outcomes = functions.kinds.entry(kind).or_default();
-            *outcomes = Outcomes {
-                successes: outcomes.successes + 1,
-                earlier_failures: outcomes.earlier_failures + outcomes.failures,
-                worked: outcomes.worked.max(done.invoked),
-                last: functions.count,
-                ..Outcomes::default()
-            };
-        } else if let Some(outcomes) = functions.kinds.get_mut(&kind) {
-            (outcomes.failures, outcomes.last) = (outcomes.failures + 1, functions.count);
-            let first = outcomes.failed.map_or(done.invoked, |(first, _)| first);
-            (outcomes.failed, outcomes.was_empty) = (Some((first, done.invoked)), was_empty);
+        for kind in kinds {
+            if has_worked && is_awaited {
+                functions
+                    .kinds
+                    .entry(kind)
+                    .or_default()
+                    .note_success(done.invoked, functions.count);
+            } else if let Some(outcomes) = functions.kinds.get_mut(&kind) {
+                outcomes.note_failure(done.invoked, functions.count, was_empty);
+            }
         }
+    }
+
+    /// Whether this node must accept changes again. Unless all did so before the first fault, only
+    /// a leader may have to. A node may also protect a disk that has failed.
+    fn must_accept_changes(&self, node: NodeId) -> bool {
+        let (serving, functions) = (self.topology().serving(), &self.phases.functions);
+        serving.len() > 1
+            && serving.iter().all(|it| functions.first_writers.contains(it))
+            && !self.has_ended(node)
+            && !self.faults.departed().contains(&node)
+            && !self.faults.entries().iter().any(|it| it.record.harms_disk_of(node))
+    }
+
+    /// Whether the load still has operations of this kind.
+    fn is_drawn(&self, kind: Kind, outcomes: &Outcomes, healed: Nanos) -> bool {
+        let interval = if outcomes.has_failed_since(healed) { outcomes.interval() } else { 0 };
+        let most = OTHERS_MAX.max(INTERVALS_MAX * interval.min(OTHERS_MAX));
+        self.phases.functions.count - outcomes.last < most
+            || self.threads.in_progress().flat_map(|it| self.kinds_of(it)).any(|it| it == kind)
     }
 
     /// Continues the load until each function has succeeded since the last heal, for the recovery
@@ -164,34 +136,46 @@ impl Run {
     pub(super) fn await_functions(&mut self, now: Nanos, out: &mut Vec<Command>) -> bool {
         let heals = self.faults.entries().iter().filter_map(|entry| entry.record.healed);
         let healed = heals.max().unwrap_or_default();
-        let has_failed = |it: &Outcomes| it.failed.is_some_and(|(_, last)| last >= healed);
         // With one key, the first write after the heal could hide that the copies differ.
         let may_begin = !self.last_answers.are_compared();
-        let functions = &self.phases.functions;
+        let (functions, limit) = (&self.phases.functions, self.plan.recovery_limit);
+        let since = functions.since.unwrap_or(now);
+        let silence = limit.min(SILENCE_MAX);
+        let answers = |node: &NodeId| functions.answered.get(node).is_some_and(|it| *it >= healed);
         let is_awaited = |(kind, outcomes): &(&Kind, &Outcomes)| {
-            let is_drawn = functions.count - outcomes.last < OTHERS_MAX
-                || self.threads.in_progress().any(|it| Kind::of(it) == **kind);
-            let is_untested = outcomes.worked < healed && (may_begin || has_failed(outcomes));
-            (is_untested || outcomes.is_stuck(**kind)) && is_drawn
+            let has_failed = outcomes.has_failed_since(healed);
+            let is_untested = outcomes.worked < healed && (may_begin || has_failed);
+            // The failures of a part before the heal may all be those of its own fault.
+            let is_stuck = outcomes.is_stuck(**kind) && (kind.part.is_none() || has_failed);
+            let is_due =
+                |node| (answers(&node) || now < since + silence) && self.must_accept_changes(node);
+            (is_untested || is_stuck)
+                && self.is_drawn(**kind, outcomes, healed)
+                && kind.node().is_none_or(is_due)
         };
         let awaited: Vec<_> = functions.kinds.iter().filter(is_awaited).collect();
         if awaited.is_empty() || self.have_all_ended() || self.interrupted || self.enough {
             self.phases.functions.since = None;
             return false;
         }
-        let has_service = awaited.iter().any(|(_, outcomes)| {
+        let has_service = awaited.iter().any(|(kind, outcomes)| {
             let failing = outcomes.failed.map_or(healed, |(first, _)| first.max(healed));
-            outcomes.fails_alone || functions.answered > Some(failing)
+            // The rest of the system may have served while a part was under its fault.
+            outcomes.fails_alone && kind.part.is_none()
+                || functions.answered.values().any(|it| *it > failing)
         });
-        let failing = awaited.iter().filter(|it| has_failed(it.1)).map(|it| *it.0).collect();
-        let limit = self.plan.recovery_limit;
-        let time = if has_service { limit } else { limit.min(SILENCE_MAX) };
-        let since = *self.phases.functions.since.get_or_insert(now);
-        self.phases.deadline = since + time;
+        let failing = awaited.iter().filter(|it| it.1.has_failed_since(healed));
+        let failing = failing.map(|it| *it.0).collect();
+        let silent: Vec<NodeId> = match has_service {
+            true => awaited.iter().filter_map(|it| it.0.node()).filter(|it| !answers(it)).collect(),
+            false => NodeId::all(self.plan.nodes).collect(),
+        };
+        let time = if has_service { limit } else { silence };
+        (self.phases.functions.since, self.phases.deadline) = (Some(since), since + time);
         let waits = now < self.phases.deadline;
         if waits {
-            if !has_service && now >= since + Nanos(time.0 / 2) {
-                self.probe_once(now, out);
+            if now >= since + Nanos(silence.0 / 2) {
+                self.probe_once(now, &silent, out);
             }
             self.invoke_due(now, out);
         } else if has_service {
@@ -200,11 +184,13 @@ impl Run {
         waits
     }
 
-    /// Tries whether anything works, because the load may consist of the stuck function alone.
-    fn probe_once(&mut self, now: Nanos, out: &mut Vec<Command>) {
+    /// Tries whether anything works on one of these nodes, because the load may consist of the
+    /// stuck function alone.
+    fn probe_once(&mut self, now: Nanos, nodes: &[NodeId], out: &mut Vec<Command>) {
+        let is_there = |thread: &u32| nodes.contains(&self.threads.all[*thread as usize].node);
         if self.phases.functions.probing.is_none()
             && self.generator.can_probe()
-            && let Some(&thread) = self.threads.due(now).first()
+            && let Some(thread) = self.threads.due(now).into_iter().find(is_there)
         {
             self.phases.functions.probing = Some(thread);
             self.threads.invoke(now, thread, self.probe.clone(), out);

@@ -311,7 +311,8 @@ impl Run {
         let in_vain = || self.phases.functions.in_vain();
         let gate =
             |kind, count| self.gate_after_heal(kind, false, format!("none of {count}"), None);
-        let writes = in_vain().filter(|(kind, it)| kind.is_plain_write() && it.is_stuck(*kind));
+        let writes = in_vain().filter(|(kind, _)| kind.is_plain_write() && kind.part.is_none());
+        let writes = writes.filter(|(kind, it)| it.is_stuck(*kind));
         if let count @ 1.. = writes.map(|(_, it)| it.failures).sum::<u64>() {
             return vec![gate(GateKind::Writes, count)];
         }

@@ -249,8 +249,8 @@ impl Threads {
         Some((self.all[outstanding.thread as usize].node, is_change(&outstanding.operation)))
     }
 
-    pub(super) fn in_progress(&self) -> impl Iterator<Item = &Operation> {
-        self.outstanding.iter().map(|(_, it)| &it.operation)
+    pub(super) fn in_progress(&self) -> impl Iterator<Item = &Outstanding> {
+        self.outstanding.iter().map(|(_, it)| it)
     }
 
     /// Node of each operation in progress.

@@ -1,7 +1,10 @@
 //! Functions that must work again after the last heal.
 
 use tribunal_cluster::{Command, DriverEvent, Entry};
-use tribunal_history::{ErrorClass, Function, GateKind, Nanos, Operation, Outcome, Plan, Value};
+use tribunal_history::{
+    BrokerFeature, ErrorClass, Function, GateKind, Nanos, NodeId, Operation, Outcome, Plan,
+    ProcessId, Value,
+};
 use tribunal_workloads::{GeneratorOptions, LastWrites, find};
 
 use super::scripted_cluster::{drive_timed, silent};
@@ -17,11 +20,22 @@ const REFUSED: Outcome = Outcome::Fail(ErrorClass::Rejected);
 /// Functions that fail their gates, and the number of operations since the load, of a run whose
 /// only fault lasts to the end of the load.
 fn run(workload: &str, defect: Defect) -> (Vec<String>, usize) {
+    run_with(workload, &[], &mut |_, operation, healed| defect(operation, healed?))
+}
+
+/// As [`run`], with a defect that also gets the client's process and node, and operations before
+/// the heal.
+fn run_with(
+    workload: &str,
+    features: &[BrokerFeature],
+    defect: &mut dyn FnMut((ProcessId, NodeId), &Operation, Option<Nanos>) -> Option<Outcome>,
+) -> (Vec<String>, usize) {
     let (workload, time_limit) = (find(workload).unwrap(), Nanos::from_secs(10));
     let mut plan = Plan { time_limit, recovery_limit: Nanos::from_secs(5), ..plan("pause") };
     plan.schedule.faults.truncate(1);
     plan.schedule.faults[0].lasts = None;
     let mut generator = (workload.generator)(&GeneratorOptions::new(plan.seed, plan.concurrency));
+    generator.use_features(features, plan.operation_timeout);
     if workload.name == "set" {
         generator = Box::new(LastWrites::new(generator).with_single_keys(time_limit));
     }
@@ -32,7 +46,9 @@ fn run(workload: &str, defect: Defect) -> (Vec<String>, usize) {
         later += usize::from(
             healed.is_some() && matches!(command, Command::Record(Entry::Invoke { .. })),
         );
-        let Command::Invoke { id, operation, .. } = command else { return silent(command) };
+        let Command::Invoke { id, operation, process, node, .. } = command else {
+            return silent(command);
+        };
         let message = Value::List([Value::pair(Value::Int(0), Value::Int(1))].into());
         let answer = match operation.function.as_str() {
             "poll" if operation.key.is_nil() => {
@@ -41,8 +57,8 @@ fn run(workload: &str, defect: Defect) -> (Vec<String>, usize) {
             "committed" => Value::List([Value::pair(Value::Int(0), Value::Int(0))].into()),
             _ => operation.value.clone(),
         };
-        let outcome =
-            healed.and_then(|at| defect(operation, now - at)).unwrap_or(Outcome::Ok(answer));
+        let outcome = defect((*process, *node), operation, healed.map(|at| now - at));
+        let outcome = outcome.unwrap_or(Outcome::Ok(answer));
         Some((Nanos::from_millis(2), DriverEvent::Completed { id: *id, outcome }))
     };
     let (run, ..) = drive_timed(Run::new(options).fitted(Fitting::default()), &mut cluster, None);
@@ -57,7 +73,7 @@ fn run(workload: &str, defect: Defect) -> (Vec<String>, usize) {
 
 #[test]
 fn a_function_that_never_works_again_fails_its_gate() {
-    let cases: [(&str, Defect, &str); 7] = [
+    let cases: [(&str, Defect, &str); 8] = [
         ("register", |it, _| (it.function == Function::Write).then_some(REFUSED), "a write"),
         (
             "register",
@@ -73,11 +89,52 @@ fn a_function_that_never_works_again_fails_its_gate() {
             |it, _| (it.function == Function::Poll).then_some(Outcome::Ok(Value::Nil)),
             "poll with messages",
         ),
+        (
+            "broker",
+            |it, _| (it.function == Function::Send && it.key == Value::Int(1)).then_some(REFUSED),
+            "send to partition 1",
+        ),
         ("broker", |it, _| it.key.is_nil().then_some(REFUSED), "subscribe"),
     ];
     for (workload, defect, expected) in cases {
         assert_eq!(run(workload, defect).0, [expected]);
     }
+}
+
+#[test]
+fn one_node_must_accept_changes_again_if_all_did_at_first() {
+    let failed = |has_only_followed: fn(NodeId) -> bool| {
+        let mut defect = |(_, node), it: &Operation, healed: Option<Nanos>| {
+            let refuses =
+                if healed.is_some() { node == NodeId(2) } else { has_only_followed(node) };
+            (refuses && is_change(it)).then_some(REFUSED)
+        };
+        run_with("set", &[], &mut defect).0
+    };
+    assert_eq!(failed(|_| false), ["add on n2"]);
+    assert_eq!(failed(|node| node == NodeId(3)), [""; 0], "n2 may have been a leader");
+}
+
+#[test]
+fn polls_of_the_group_do_not_stand_for_those_after_assign() {
+    let mut assigned = std::collections::BTreeMap::new();
+    let mut defect = |(process, _), it: &Operation, healed: Option<Nanos>| {
+        if let name @ ("assign" | "subscribe") = it.function.as_str() {
+            assigned.insert(process, name == "assign");
+        }
+        let is_stuck = healed.is_some() && assigned.get(&process) == Some(&true);
+        (is_stuck && it.function == Function::Poll).then_some(Outcome::Ok(Value::Nil))
+    };
+    let (failed, _) = run_with("broker", &[BrokerFeature::Assign], &mut defect);
+    assert_eq!(failed, ["poll with messages after assign"]);
+}
+
+#[test]
+fn a_rare_function_that_fails_is_awaited() {
+    let mut defect = |_, it: &Operation, healed: Option<Nanos>| {
+        (healed.is_some() && it.function.as_str() == "assign").then_some(REFUSED)
+    };
+    assert_eq!(run_with("broker", &[BrokerFeature::Assign], &mut defect).0, ["assign"]);
 }
 
 #[test]

@@ -8,8 +8,8 @@ use tribunal_engine::{Incident, RunOutput, never_worked};
 use tribunal_history::anomalies::PROGRESS;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
-    Call, Check, Cost, FaultFamily, FaultRecord, Finding, GateKind, Injection, Nanos, NodeEvent,
-    NodeId, NodeState, Phase, Plan, Record, Verdict,
+    Call, Check, Cost, FaultFamily, FaultRecord, Finding, Function, GateKind, Injection, Nanos,
+    NodeEvent, NodeId, NodeState, Phase, Plan, Record, Verdict,
 };
 
 /// Shortest extended limit. A hasty `--recovery-limit` must not accuse a system.
@@ -59,7 +59,14 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
             None => return None,
         }
     } else if failed(GateKind::Writes).is_some() {
-        (String::new(), "no write ended ok".to_owned())
+        // Only writes to keys of their own can have succeeded during that wait.
+        let is_late_write = |it: &Call| {
+            matches!(it.function, Function::Add | Function::Write | Function::Put)
+                && it.invoked_at + Nanos(limit.0 / 2) >= healed
+        };
+        let takes_new_keys = calls.iter().any(|it| is_late_write(it) && it.result().is_some());
+        let writes = if takes_new_keys { "write of an existing key" } else { "write" };
+        (String::new(), format!("no {writes} ended ok"))
     } else if let Some(name) = stuck_function(&summary.gates) {
         (name.clone(), format!("no {name} ended ok"))
     } else if failed(GateKind::FinalReads).is_some() && have_all_crashed(output) {

@@ -4,6 +4,7 @@ use tribunal_history::{Call, Finding, GateKind, NodeId, Phase};
 
 use super::JudgedRun;
 use crate::one_run::identity::ALL_NODES;
+use crate::one_run::identity::pattern::pattern;
 use crate::one_run::run::recovery::stuck_function;
 
 /// Other nodes serve, or there are no others.
@@ -24,11 +25,13 @@ pub(super) fn place(run: &JudgedRun<'_>, finding: &Finding) -> String {
     let has_service = calls.iter().filter(is_late).any(|call| call.result().is_some());
     let lacks_writes =
         trial.gates.iter().any(|it| it.has_failed() && it.kind() == GateKind::Writes);
+    if stuck_function(&trial.gates).as_ref() == Some(&finding.subject) {
+        // The node or partition in it differs between runs.
+        return pattern(&finding.subject);
+    }
     match silent[..] {
         [] if lacks_writes => WRITES,
-        [] if record.test().own.commands || stuck_function(&trial.gates).is_some() => {
-            &finding.subject
-        }
+        [] if record.test().own.commands => &finding.subject,
         [] => READS,
         _ if silent.iter().all(|node| only_refuses_reads(&calls, *node)) => READS,
         _ if has_service || trial.plan.nodes == 1 => SOME_NODES,
