@@ -20,7 +20,7 @@ pub use view::{CodeSights, Entry, ProbedProgram, Probes, StackAtCall};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// Largest number of functions that are read of one file.
+/// Largest number of functions of one file. A part of a larger table would give wrong shares.
 const FUNCTIONS_MAX: usize = 1_000_000;
 
 /// Function with a name.
@@ -47,9 +47,14 @@ pub struct Scope {
     pub name: String,
 }
 
-/// Named functions of a program or library, in order of their addresses.
+/// Named functions of a program or library.
 #[derive(Debug, Default)]
-pub struct Functions(Vec<Function>);
+pub struct Functions {
+    /// In order of their addresses, with one name for each.
+    all: Vec<Function>,
+    /// Their further names. A compiler also gives equal functions one address.
+    aliases: Vec<Function>,
+}
 
 impl Functions {
     /// Reads Go's table or the symbols. Empty if the file has neither, or cannot be read.
@@ -62,27 +67,30 @@ impl Functions {
         let mut functions = read.unwrap_or_default();
         functions.retain(|it| it.size > 0 && binary.offset_of(it.address).is_some());
         functions.sort_by_key(|it| (it.address, !it.is_own));
-        functions.dedup_by_key(|it| it.address);
-        Functions(functions)
+        let mut last = None;
+        let (aliases, all) =
+            functions.into_iter().partition(|it| last.replace(it.address) == Some(it.address));
+        Functions { all, aliases }
     }
 
     /// Functions that the authors of the program may have written.
     pub fn own(&self) -> impl Iterator<Item = &Function> {
-        self.0.iter().filter(|it| it.is_own)
+        self.all.iter().filter(|it| it.is_own)
     }
 
     /// Addresses of the own functions that have one of these names, each with its name.
     pub(crate) fn named(&self, names: &BTreeSet<&str>) -> BTreeMap<u64, String> {
         // Making every symbol readable would take seconds in a large program.
         let words: BTreeSet<&str> = names.iter().map(|it| names::word_in_symbol(it)).collect();
-        let likely = self.own().filter(|it| words.iter().any(|word| it.symbol.contains(word)));
+        let candidates = self.own().chain(&self.aliases);
+        let likely = candidates.filter(|it| words.iter().any(|word| it.symbol.contains(word)));
         let named = likely.filter_map(|it| Some((it.address, it.scope()?.name)));
         named.filter(|(_, name)| names.contains(name.as_str())).collect()
     }
 
     /// Function whose code has this address.
     pub(crate) fn around(&self, address: u64) -> Option<&Function> {
-        let before = &self.0[..self.0.partition_point(|it| it.address <= address)];
+        let before = &self.all[..self.all.partition_point(|it| it.address <= address)];
         before.last().filter(|it| address - it.address < it.size)
     }
 }

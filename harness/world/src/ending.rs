@@ -114,6 +114,12 @@ pub struct HeldThread {
     pub began: Nanos,
     /// Length of the wait. A kill or the end of the load shortens it.
     pub lasted: Nanos,
+    /// Sum of the holds that its process had just before a pause. To the program they and this one
+    /// are one wait.
+    pub before_pause: Nanos,
+    /// Whether another thread of its node computed for a long real time meanwhile. One that spins
+    /// for a lock takes that for the length of the wait.
+    pub has_spinner: bool,
 }
 
 /// Place in a program's code at which a fault has crashed its node.

@@ -15,6 +15,10 @@ const STALLS_MAX: usize = 1_000;
 const SHOWN_MAX: usize = 5;
 /// Shortest hold after which a program may rightly take its thread for stuck, and give up.
 const STUCK_MIN: Nanos = Nanos::from_secs(1);
+/// Time for which a watchdog of [`STUCK_MIN`] may have waited for a thread when its hold begins.
+const UNFED_MAX: Nanos = Nanos::from_millis(500);
+/// Time after a hold that such a watchdog may need to write its report and end the process.
+const ALARM_TIME: Nanos = Nanos::from_secs(2);
 /// Classes that even a brief hold can cause. Checkers of promises about time leave out the pauses
 /// of the record, which has no holds.
 pub(super) const OF_BRIEF_HOLDS: &[ViolationClass] =
@@ -121,8 +125,22 @@ impl Disturbances {
             for (node, from) in self.stuck_nodes() {
                 all.push(Excuse { node, ..Excuse::lasting(Hold, from, &of_giving_up) });
             }
+            all.extend(self.early_alarms());
         }
         all
+    }
+
+    /// Times around shorter holds at which a watchdog may end its process. It counts from the
+    /// thread's last sign of life, and its exit cuts even a long hold short.
+    fn early_alarms(&self) -> impl Iterator<Item = Excuse> {
+        let earliest = STUCK_MIN - UNFED_MAX;
+        let holds =
+            self.holds.iter().filter(move |it| (earliest..STUCK_MIN).contains(&it.1.longest));
+        holds.map(move |(node, hold)| Excuse {
+            node: *node,
+            until: Some(hold.began + hold.longest + ALARM_TIME),
+            ..Excuse::lasting(ExcuseCause::Hold, hold.began + earliest, &[ViolationClass::Crash])
+        })
     }
 
     /// Node and beginning of each hold after which a program may take its thread for stuck, in

@@ -68,7 +68,8 @@ pub(super) fn stall_gate(disturbances: &Disturbances) -> Check {
     if disturbances.has_holds {
         let figure = format!("the world held threads for {stalls}, which counts as a pause");
         let remedy = format!(
-            "if a thread polled, use --cluster namespace; if the plan has holds, shorten them to {}",
+            "if a thread polled, use --cluster namespace; shorten the holds of a plan to {}, and \
+             leave pause out of the --nemesis of a hunt",
             Hold::BRIEF_MAX
         );
         return GateKind::NoStall.check(false, figure, remedy);

@@ -7,7 +7,7 @@ use tribunal_history::anomalies::FAILED_ASSERTION;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{Finding, Nanos, NodeEvent, NodeId, NodeState, Promise};
 
-use super::excuse::{ExcuseCause, Incident, ViolationClass};
+use super::excuse::{Excuse, ExcuseCause, Incident, ViolationClass};
 use super::standing::{Excuses, unasked_exit};
 
 impl Excuses<'_> {
@@ -17,23 +17,29 @@ impl Excuses<'_> {
         (promise, violation): (Option<Promise>, &Finding),
         incidents: &[Incident],
     ) -> bool {
-        let disturbances = &self.circumstances.disturbances;
-        let mut excuses = disturbances.excuses();
+        let mut excuses = self.circumstances.disturbances.excuses();
         excuses.retain(|excuse| excuse.cause == ExcuseCause::Hold);
         let is_assertion = violation.anomaly == FAILED_ASSERTION;
-        let held = disturbances.stuck_nodes().into_keys().flatten();
+        let held = excuses.iter().filter_map(|excuse| excuse.node);
         let asserting = held.filter(|node| is_assertion && node.to_string() == violation.subject);
         let as_crashes: Vec<_> = asserting.map(|it| Incident::crash(it, violation.at)).collect();
-        let is_explained = |incident: &Incident| {
-            excuses.iter().any(|excuse| excuse.explains(incident))
-                && !(incident.class == ViolationClass::Crash
-                    && self.was_killed_after_holds(incident))
-        };
+        let is_explained =
+            |incident: &Incident| excuses.iter().any(|it| self.hold_explains(it, incident));
         // A change stays on its way only if a held node hangs or gives up, and that would show.
         let is_loss = promise == Some(Promise::NothingLost);
         incidents.iter().chain(&as_crashes).any(is_explained)
             && !(is_loss && self.held_nodes_serve())
             && !(violation.checker == RECOVERY && self.hangs_elsewhere())
+    }
+
+    /// Whether the excuse of a hold explains an incident. It covers no crash of a later process.
+    pub(super) fn hold_explains(&self, excuse: &Excuse, incident: &Incident) -> bool {
+        let is_of_later_process = || match excuse.until {
+            Some(_) => self.last_kill_before(incident) >= Some(excuse.from),
+            None => self.was_killed_after_holds(incident),
+        };
+        excuse.explains(incident)
+            && !(incident.class == ViolationClass::Crash && is_of_later_process())
     }
 
     /// Nodes that have answered an operation from this time on.
@@ -71,15 +77,21 @@ impl Excuses<'_> {
 
     /// Whether a kill lies between this crash and each long hold of its node. The process that
     /// crashed then never saw a stuck thread.
-    pub(super) fn was_killed_after_holds(&self, crash: &Incident) -> bool {
-        let (Some(node), crashed) = (crash.node, *crash.during.start()) else { return false };
+    fn was_killed_after_holds(&self, crash: &Incident) -> bool {
+        let Some((node, killed)) = crash.node.zip(self.last_kill_before(crash)) else {
+            return false;
+        };
+        !self.circumstances.disturbances.may_be_stuck(node, killed..=*crash.during.start())
+    }
+
+    fn last_kill_before(&self, crash: &Incident) -> Option<Nanos> {
+        let (node, crashed) = (crash.node?, *crash.during.start());
         let kills = self.record.node_events.iter().filter_map(|event| match event {
             NodeEvent::State {
                 time, node: killed, state: NodeState::Down, asked: true, ..
             } => (*killed == node && *time < crashed).then_some(*time),
             _ => None,
         });
-        let disturbances = &self.circumstances.disturbances;
-        kills.max().is_some_and(|killed| !disturbances.may_be_stuck(node, killed..=crashed))
+        kills.max()
     }
 }

@@ -190,7 +190,7 @@ impl Excuses<'_> {
             claim.rung(&faults).is_none()
         };
         excuses.iter().filter(|it| it.explains(crash)).any(|excuse| match excuse.cause {
-            ExcuseCause::Hold => !self.was_killed_after_holds(crash),
+            ExcuseCause::Hold => self.hold_explains(excuse, crash),
             ExcuseCause::Stall => is_pause_unclaimed(),
             _ => true,
         })

@@ -64,7 +64,7 @@ impl<'a> Table<'a> {
         };
         // With these bounds, no sum of a position and a 32-bit number overflows.
         let word = |at: usize| number::<8>(bytes, 8 * at).filter(|it| *it <= bytes.len());
-        let count = word(1)?;
+        let count = word(1).filter(|it| *it <= FUNCTIONS_MAX)?;
         let (text, parts) = match version {
             Version::From1_2 => (0, [0, 0, number::<4>(bytes, 16 * count + 24)?, 0, 16].map(Some)),
             Version::From1_16 => (0, [3, 4, 5, 6, 7].map(word)),
@@ -77,7 +77,7 @@ impl<'a> Table<'a> {
     }
 
     fn all(&self) -> Vec<Function> {
-        let all = (0..self.count.min(FUNCTIONS_MAX)).map_while(|it| self.entry(it));
+        let all = (0..self.count).map_while(|it| self.entry(it));
         let mut functions: Vec<_> = all.filter_map(|it| self.function(it)).collect();
         mark_own(&mut functions);
         functions

@@ -20,6 +20,8 @@ const STANDARD_CRATES: &str = "__rustc addr2line adler adler2 compiler_builtins 
     hashbrown memchr miniz_oxide object panic_abort panic_unwind rustc_demangle std_detect unwind";
 /// Beginning of the symbols of the thunks and wrappers that a compiler of C++ adds.
 const THUNK: &str = "_ZT";
+/// Marks of the copies that a compiler makes of a function. A number follows each.
+const COPIES: [&str; 5] = [".constprop.", ".isra.", ".part.", ".lto_priv.", ".llvm."];
 /// Number of levels of modules that make a package.
 const PACKAGE_LEVELS: usize = 2;
 
@@ -65,13 +67,18 @@ pub(super) fn scope(symbol: &str) -> Option<Scope> {
         return Some(Scope { package: format!("{}…", first_word(&name)), part: None, name });
     }
     let is_rust = rustc_demangle::try_demangle(symbol).is_ok();
-    let is_standard = STANDARD_PACKAGES.contains(&outer[0])
-        || is_rust && (outer[0].is_empty() || STANDARD_CRATES.split(' ').any(|it| it == outer[0]));
+    let is_standard =
+        STANDARD_PACKAGES.contains(&outer[0]) || is_rust && is_standard_crate(outer[0]);
     (!is_standard).then_some(())?;
     let is_module = |it: &&&str| it.starts_with(char::is_lowercase);
     let depth = outer.iter().take(PACKAGE_LEVELS).take_while(is_module).count().max(1);
     let part = outer.get(..=depth).map(|it| it.join("::"));
     Some(Scope { package: outer[..depth].join("::"), part, name })
+}
+
+fn is_standard_crate(name: &str) -> bool {
+    let mut all = STANDARD_CRATES.split(' ').chain(["std", "core", "alloc", ""]);
+    all.any(|it| it == name)
 }
 
 /// Part of a readable name that its symbol also has, however that is mangled. It may be empty.
@@ -84,12 +91,21 @@ pub(super) fn word_in_symbol(name: &str) -> &str {
 
 /// Name that a [`Scope`] has for the function which a stack trace shows in this way.
 pub(crate) fn plain_name(shown: &str) -> String {
-    let mut parts = shown.split("[abi:");
+    let mut parts = without_copy(shown).split("[abi:");
     let first = parts.next().unwrap_or_default().to_owned();
     let untagged = parts.fold(first, |all, it| all + it.split_once(']').map_or("", |it| it.1));
     let name =
         without_arguments(&with_plain_type(&untagged.replace("(anonymous namespace)::", "")));
     if name.contains("::") || name.starts_with("operator") { name } else { go::plain_name(&name) }
+}
+
+/// `save` of `save.isra.0`, and of `save [clone .isra.0]`.
+fn without_copy(shown: &str) -> &str {
+    let name = shown.split(" [clone ").next().unwrap_or(shown);
+    let start = |mark: &&str| {
+        name.find(mark).filter(|at| name[at + mark.len()..].starts_with(char::is_numeric))
+    };
+    &name[..COPIES.iter().filter_map(start).min().unwrap_or(name.len())]
 }
 
 /// Name without parameters, generic arguments and the suffixes of compilers.
@@ -106,15 +122,16 @@ fn readable(symbol: &str) -> String {
     }
 }
 
-/// Turns Rust's `<&Type as Trait>::method` into `Type::method`. If only the trait has a path, that
-/// takes the place of the type.
+/// Turns Rust's `<&Type as Trait>::method` into `Type::method`. If only the trait is the program's
+/// own, it takes the place of the type.
 fn with_plain_type(name: &str) -> String {
     let Some((inner, method)) = name.strip_prefix('<').and_then(split_at_close) else {
         return name.to_owned();
     };
     let inner = without_arguments(inner);
     let mut paths = inner.split(|it: char| !it.is_alphanumeric() && !"_:".contains(it));
-    format!("{}{method}", paths.find(|it| it.contains("::")).unwrap_or("core"))
+    let is_own = |path: &&str| path.split_once("::").is_some_and(|it| !is_standard_crate(it.0));
+    format!("{}{method}", paths.find(is_own).unwrap_or("core"))
 }
 
 /// Text before and after the `>` that closes a bracket which is open.
@@ -131,6 +148,14 @@ fn split_at_close(text: &str) -> Option<(&str, &str)> {
 fn without_arguments(mut name: &str) -> String {
     let mut plain = String::new();
     while let Some((before, rest)) = name.split_once('<') {
+        let operator = ["<=>", "<<=", "<<", "<=", "<"].into_iter().find(|it| {
+            before.rsplit("::").next() == Some("operator") && name[before.len()..].starts_with(it)
+        });
+        if let Some(operator) = operator {
+            let (whole, after) = name.split_at(before.len() + operator.len());
+            (plain, name) = (plain + whole, after.trim_start());
+            continue;
+        }
         plain += before.trim_end_matches("::");
         name = split_at_close(rest).map_or("", |it| it.1);
     }
@@ -195,7 +220,13 @@ mod tests {
             ("db::(anonymous namespace)::name[abi:cxx11]", "db::name"),
             ("db::Table::operator[]", "db::Table::operator[]"),
             ("operator/", "operator/"),
+            ("db::Key<int>::operator< <int>", "db::Key::operator<"),
+            ("db::Key::operator<<", "db::Key::operator<<"),
+            ("<alloc::string::String as kv::Text>::trim", "kv::Text::trim"),
             ("heap_insert", "heap_insert"),
+            ("rdbSave.part.0.isra.0", "rdbSave"),
+            ("db::sync [clone .constprop.0]", "db::sync"),
+            ("main.part.flush", "main.part.flush"),
         ] {
             assert_eq!([shown, expected].map(plain_name), [expected; 2]);
         }

@@ -27,5 +27,5 @@ pub(super) fn functions(binary: &mut Binary) -> Option<Vec<Function>> {
             source: None,
         })
     });
-    Some(functions.take(FUNCTIONS_MAX).collect())
+    Some(Vec::from_iter(functions.take(FUNCTIONS_MAX + 1))).filter(|it| it.len() <= FUNCTIONS_MAX)
 }

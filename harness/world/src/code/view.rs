@@ -36,6 +36,8 @@ pub struct ProbedProgram {
     pub name: String,
     /// In order of time.
     pub entries: Vec<Entry>,
+    /// Addresses of the functions that could get no probe, so that their entries are not known.
+    pub unprobed: Vec<u64>,
 }
 
 /// Callers of one system call.

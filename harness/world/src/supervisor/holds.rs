@@ -30,6 +30,8 @@ pub(super) struct Holds {
     met: BTreeMap<Pid, Option<Nanos>>,
     /// Threads that stand still, each with its position in the ending's list.
     kept: BTreeMap<Pid, usize>,
+    /// For each hold of that list, its process and the time for which this had run before it.
+    begun: Vec<(Pid, Nanos)>,
 }
 
 impl Holds {
@@ -172,12 +174,37 @@ impl World {
         self.begin_hold(call.thread, format!("{side} {}", name_of(call.number)), duration);
     }
 
+    /// Time of the world without the pauses of this process.
+    fn running_time(&self, process: Pid) -> Nanos {
+        Nanos((self.now - self.processes[&process].paused_for) as u64)
+    }
+
+    /// Holds that began in a process within the last second in which it could run.
+    fn recent_holds(&self, process: Pid) -> impl Iterator<Item = &HeldThread> {
+        let now = self.running_time(process);
+        let is_recent = move |it: &(Pid, Nanos)| it.0 == process && now < it.1 + Hold::WINDOW;
+        let all = self.holds.begun.iter().zip(&self.ending.holds);
+        all.filter(move |(begun, _)| is_recent(begun)).map(|(_, held)| held)
+    }
+
     fn begin_hold(&mut self, id: Pid, place: String, duration: Nanos) {
         self.holds.kept.insert(id, self.ending.holds.len());
         self.scheduler.agenda.insert((self.now + duration.0 as Time, Sleeper::Hold(id)));
         let (node, began) = (NodeId(self.thread(id).host.0), self.origin.history_time(self.now));
-        let held = HeldThread { node, thread: id.as_raw(), place, began, lasted: duration };
-        self.ending.holds.push(held);
+        let process = self.thread(id).process;
+        // The judge adds up the others itself.
+        let distant = self.recent_holds(process).filter(|it| it.began + Hold::WINDOW <= began);
+        let before_pause = Nanos(distant.map(|it| it.lasted.0).sum());
+        self.holds.begun.push((process, self.running_time(process)));
+        self.ending.holds.push(HeldThread {
+            node,
+            thread: id.as_raw(),
+            place,
+            began,
+            lasted: duration,
+            before_pause,
+            has_spinner: false,
+        });
     }
 }
 

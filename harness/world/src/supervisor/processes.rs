@@ -29,8 +29,10 @@ pub(super) struct Process {
     pub(super) random: Random,
     /// Whether a fault pauses the process.
     pub(super) is_paused: bool,
-    /// Beginning of its latest pause, and the length of all that have ended.
-    pub(super) pauses: (Time, Time),
+    /// Beginning of its latest pause.
+    paused_at: Time,
+    /// Length of all its pauses that have ended.
+    pub(super) paused_for: Time,
     /// Whether a signal has stopped it.
     pub(super) is_stopped: bool,
     /// Virtual time that its ended threads have used.
@@ -93,7 +95,8 @@ impl World {
             descriptors: BTreeMap::new(),
             random: host.child_at("process", self.census(member.host).started).random(),
             is_paused: false,
-            pauses: (0, 0),
+            paused_at: 0,
+            paused_for: 0,
             is_stopped: false,
             busy: 0,
             calls: 0,
@@ -185,8 +188,8 @@ impl World {
     pub(super) fn set_paused(&mut self, id: Pid, is_paused: bool) {
         if let Some(process) = self.processes.get_mut(&id) {
             match (std::mem::replace(&mut process.is_paused, is_paused), is_paused) {
-                (false, true) => process.pauses.0 = self.now,
-                (true, false) => process.pauses.1 += self.now - process.pauses.0,
+                (false, true) => process.paused_at = self.now,
+                (true, false) => process.paused_for += self.now - process.paused_at,
                 _ => {}
             }
             if is_paused {

@@ -61,6 +61,7 @@ fn a_hunt_names_the_code_that_no_run_entered() {
     let Some(node) = Node::built("") else { return };
     let report = node.hunt("plain", "--runs 2 --seed 1", 0);
     assert_eq!([share(&report, "node::ids"), share(&report, "node::backup")], [[1, 1], [0, 2]]);
+    assert_eq!(share(&report, "node::awkward"), [0, 2], "its third function allows no probe");
     assert!(report["code"][0]["unentered"].to_string().contains("node::backup"));
     let page = fs::read_to_string(report["page"].as_str().unwrap()).unwrap();
     assert!(page.contains("<td>node</td><td>node::backup</td><td>2</td></tr>"));

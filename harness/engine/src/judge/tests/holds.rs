@@ -85,3 +85,19 @@ fn a_hold_excuses_only_a_hang_of_its_own_process() {
     assert!(proves(2, &[]) && !proves(3, &[]));
     assert!(proves(3, &[down(8, 2, true)]));
 }
+
+#[test]
+fn a_shorter_hold_excuses_only_a_crash_near_its_end() {
+    let is_accused = |earlier: &[NodeEvent], (node, millis)| {
+        let (obligations, mut circumstances) = held();
+        let (began, lasted) = (Nanos::from_secs(1), Nanos::from_millis(900));
+        circumstances.disturbances.note_holds(&[(Some(NodeId(1)), began, lasted)]);
+        let (time, node, detail) = (Nanos::from_millis(millis), NodeId(node), String::new());
+        let exit = NodeEvent::State { time, node, state: NodeState::Down, asked: false, detail };
+        let record = Record { node_events: [earlier, &[exit]].concat(), ..Record::default() };
+        obligations.check_run(&record, &circumstances, &Budget::DEFAULT).has_proof
+    };
+    assert_eq!([(1, 1_500), (1, 3_900)].map(|it| is_accused(&[], it)), [false; 2]);
+    assert_eq!([(1, 1_499), (1, 3_901), (3, 1_900)].map(|it| is_accused(&[], it)), [true; 3]);
+    assert!(is_accused(&[down(2, 1, true)], (1, 3_000)), "a later process saw no hold");
+}

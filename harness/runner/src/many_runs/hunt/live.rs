@@ -22,7 +22,7 @@ use crate::many_runs::parallel::{
 use crate::observer::interrupts::InterruptCounter;
 use crate::one_run::plan::{PreparedTest, Purpose};
 use crate::one_run::run::sim_summary::summarize;
-use crate::one_run::run::world::WorldFile;
+use crate::one_run::run::world::{WorldFile, is_unchecked};
 use crate::one_run::run::{FinishedRun, SimSummary, attempt};
 
 /// Number of virtual runs that are proposed but not counted: at first few, because the first runs
@@ -110,21 +110,24 @@ impl Series for LiveSearch<'_, '_> {
 }
 
 impl LiveSearch<'_, '_> {
-    /// Repeats a virtual run with a violation if the end of the budget has cut it. An interrupt
-    /// comes in real time, so nobody could replay that run.
+    /// Repeats a failed virtual run if the end of the budget has cut it, or the check of its
+    /// probes. An interrupt comes in real time, so nobody could replay that run.
     fn uncut(&self, cut: FinishedRun, test: &PreparedTest) -> FinishedRun {
         let hunt = &*self.hunt;
         let row = cut.trial.health_row(GateKind::RepeatsExactly);
-        if hunt.interrupts.is_interrupted() || row.is_none_or(|it| it.passed.is_some()) {
+        let is_cut = is_unchecked(&cut) || row.is_some_and(|it| it.passed.is_none());
+        if hunt.interrupts.is_interrupted() || !is_cut {
             return cut;
         }
         let limits = Limits::sparing_until_margin(hunt.clock.began + hunt.planned.budget);
         let whole = Deadline::start(hunt.context, limits).and_then(|(_, context)| {
-            attempt(PreparedTest { context, ..test.clone() }, &hunt.planned.fixed)
+            attempt(PreparedTest { context, code_view: None, ..test.clone() }, &hunt.planned.fixed)
         });
         let Ok(whole) = whole else { return cut };
-        let (kept, other) =
-            if whole.status() == Status::Invalid { (whole, cut) } else { (cut, whole) };
+        let status = whole.status();
+        let decides =
+            status == Status::Invalid || is_unchecked(&cut) && status != Status::Interrupted;
+        let (kept, other) = if decides { (whole, cut) } else { (cut, whole) };
         other.discard(hunt.context);
         kept
     }
@@ -159,8 +162,11 @@ impl LiveSearch<'_, '_> {
             .take_if(|_| prepared.code_view.as_ref().is_some_and(|it| it.has_disturbed()));
         inspection.code_view.clone_from(&prepared.code_view);
         // A node that crashes at its start also fails the set-up, which must not hide the finding.
-        if summary.status != Status::Invalid {
+        if summary.status != Status::Invalid || is_unchecked(&done) {
             summary.status = done.result().status(View::APART_IN_BATCH);
+        }
+        if is_unchecked(&done) {
+            inspection.doubt = Some("an interrupt before a run without probes".into());
         }
         Tried { candidate, summary, inspection, source: Source::Live(Box::new(done)) }
     }

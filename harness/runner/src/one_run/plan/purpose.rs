@@ -49,6 +49,12 @@ impl Purpose {
         matches!(self, Purpose::Replay(_) | Purpose::Try(_))
     }
 
+    /// Whether the user has given its plan, and so means each hold in it. A regression test names
+    /// the holds that matter, and the others have theirs from other runs.
+    pub(crate) const fn has_written_plan(self) -> bool {
+        matches!(self, Purpose::Single | Purpose::Batch(_))
+    }
+
     /// Whether a violation in a virtual world gets a second run, which shows that it repeats.
     pub(crate) const fn gets_second_run(self) -> bool {
         !matches!(self, Purpose::Try(_))

@@ -56,6 +56,7 @@ pub(crate) fn attempt_once(
     let context = prepared.context.clone();
     let store = &context.store;
     let purpose = prepared.purpose;
+    let has_probes = prepared.code_view.as_ref().is_some_and(|it| it.probes.is_some());
     environment::require_room(store, ROOM_BYTES)?;
     environment::require_files(&prepared.plan)?;
     require_programs(&prepared)?;
@@ -85,7 +86,10 @@ pub(crate) fn attempt_once(
         Ok(done) => done?,
         Err(panic) => post_run::panicked(&context, begun, &folder, &*panic),
     };
-    super::world::announce_repetition(&context, &done.trial, purpose);
+    // Otherwise the probes may be the reason why it differs, which their check finds out first.
+    if !has_probes {
+        super::world::announce_repetition(&context, &done.trial, purpose);
+    }
     let is_batch = purpose.shares_evidence();
     let status = done.result().status(View { in_batch: is_batch, ..View::ALONE });
     let is_discarded = is_batch && !settings.batch.keep_all && done.status() == Status::Valid;

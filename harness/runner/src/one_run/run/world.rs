@@ -23,6 +23,7 @@ mod usage;
 
 pub use controller::{CONTROLLER_COMMAND, run_controller};
 pub(super) use exact::begin_as_stored;
+pub(crate) use probe_check::is_unchecked;
 pub(super) use probe_check::unless_probes_disturb;
 pub(crate) use second_run::{SecondRun, WorldFile};
 pub(crate) use stopped_run::Look;

@@ -8,12 +8,12 @@ use nix::unistd::Pid;
 use tribunal_history::Digest;
 
 use crate::code::{Binary, Frames, Functions, is_interpreter};
-use crate::layout::ROOT;
+use crate::layout::{ROOT, TEMPORARY_FOLDERS};
 use crate::protocol::COMMAND;
 use crate::supervisor::World;
 
 /// Largest number of files that are looked into. Each stays open.
-const FILES_MAX: usize = 64;
+const FILES_MAX: usize = 256;
 
 /// Executable memory of a process.
 pub(super) struct Mapping {
@@ -28,7 +28,8 @@ pub(super) struct Mapping {
 /// Program or library. Its tables are read when they are first needed.
 pub(super) struct CodeFile {
     pub(super) path: PathBuf,
-    inode: u64,
+    /// `None` once another program has been written into the file.
+    inode: Option<u64>,
     /// Digest of the file's name, which does not depend on its folder.
     pub(super) name: u64,
     pub(super) binary: Binary,
@@ -52,7 +53,8 @@ impl CodeFile {
 impl Files {
     /// Position of a file that this process has mapped; `None` if it cannot be looked into.
     pub(super) fn find(&mut self, process: Pid, (path, inode): &(PathBuf, u64)) -> Option<usize> {
-        let is_it = |it: &CodeFile| it.inode == *inode && it.path.as_os_str() == path.as_os_str();
+        let is_it =
+            |it: &CodeFile| it.inode == Some(*inode) && it.path.as_os_str() == path.as_os_str();
         if let Some(known) = self.0.iter().position(is_it) {
             return Some(known);
         }
@@ -61,7 +63,7 @@ impl Files {
         let seen = Path::new(&format!("/proc/{process}/root")).join(path.strip_prefix("/").ok()?);
         self.0.push(CodeFile {
             path: path.clone(),
-            inode: *inode,
+            inode: Some(*inode),
             name: Digest::of(path.file_name()?.as_encoded_bytes()).0,
             binary: Binary::open(&seen)?,
             frames: None,
@@ -97,7 +99,14 @@ impl World {
         self.read_mappings(id);
         let mappings = self.process(id).code.mappings.clone();
         let file = mappings.iter().flat_map(|it| &it.file).find(|it| it.0 == program);
-        self.process(id).code.program = file.and_then(|it| self.code.files.find(id, it));
+        let files = &mut self.code.files;
+        let same = files.0.iter_mut().filter(|it| it.path == program);
+        same.filter(|it| it.binary.is_overwritten()).for_each(|it| it.inode = None);
+        let found = file.and_then(|it| files.find(id, it));
+        // The next start may overwrite it, before the end of the run needs its names.
+        let is_temporary = TEMPORARY_FOLDERS.iter().any(|it| program.starts_with(it));
+        found.filter(|_| is_temporary).inspect(|it| _ = files.0[*it].functions());
+        self.process(id).code.program = found;
         self.add_probes(id);
     }
 }

@@ -46,7 +46,7 @@ impl World {
             let reached = reach.request.reached.get(&file.path).filter(|_| reach.recounts == 0);
             let all = file.functions().own().map(|it| it.address);
             let waiting = all.filter(|it| reached.is_none_or(|all| !all.contains(it))).collect();
-            let seen = ProbedProgram { name: name_of(id, &file.path), entries: Vec::new() };
+            let seen = ProbedProgram { name: name_of(id, &file.path), ..ProbedProgram::default() };
             Program { waiting, seen }
         });
         let waiting = Vec::from_iter(program.waiting.iter().copied());
@@ -110,11 +110,12 @@ impl World {
     pub(super) fn list_entries(&mut self) {
         let Some(mut reach) = self.code.reach.take() else { return };
         for position in reach.servers {
-            let path = self.code.files.0[position].path.clone();
-            self.code
-                .sights
-                .programs
-                .extend(reach.programs.remove(&position).map(|it| (path, it.seen)));
+            let Some(Program { waiting, mut seen }) = reach.programs.remove(&position) else {
+                continue;
+            };
+            seen.unprobed
+                .extend(waiting.into_iter().filter(|it| !self.has_had_probe(position, *it)));
+            self.code.sights.programs.insert(self.code.files.0[position].path.clone(), seen);
         }
     }
 }

@@ -24,8 +24,6 @@ pub(super) struct FunctionHolds {
     names: BTreeMap<usize, BTreeMap<u64, String>>,
     /// Functions whose first instructions allow no probe, or none that stays.
     unfit: BTreeSet<String>,
-    /// Holds that have begun: the process, the time without its pauses, and the duration.
-    begun: Vec<(Pid, Nanos, Nanos)>,
     /// Time of the latest counted entry, and the entries at that time by node and function.
     latest: (Nanos, BTreeMap<(NodeId, String), u32>),
 }
@@ -62,12 +60,6 @@ impl FunctionHolds {
         let count = self.latest.1.entry((entered.node, name)).or_default();
         *count += 1;
         Some(*count)
-    }
-
-    /// Sum of the holds that began in a process within the last second in which it could run.
-    fn recent_sum(&self, process: Pid, now: Nanos) -> Nanos {
-        let recent = self.begun.iter().filter(|it| it.0 == process && now < it.1 + Hold::WINDOW);
-        Nanos(recent.map(|it| it.2.0).sum())
     }
 
     /// Positions of the holds that wait for this entry.
@@ -157,7 +149,6 @@ impl World {
     ) -> Option<usize> {
         self.holds.are_on.then_some(())?;
         let process = self.thread(id).process;
-        let unpaused = Nanos((self.now - self.processes[&process].pauses.1) as u64);
         let (holds, at) = (&mut self.holds.functions, self.origin.history_time(self.now));
         let nth = holds.number_of(entered, at)?;
         let mut met = holds.waiting_for(entered);
@@ -169,11 +160,10 @@ impl World {
         met.retain(|it| holds.all[*it].duration > Nanos::ZERO);
         met.retain(|it| !adds_up(&self.ending.holds, (entered.node, at), holds.all[*it].duration));
         // To the program, the holds before and after a pause are one wait.
-        met.retain(|it| {
-            !fills_window(holds.recent_sum(process, unpaused), holds.all[*it].duration)
-        });
+        let recent = || Nanos(self.recent_holds(process).map(|it| it.lasted.0).sum());
+        met.retain(|it| !fills_window(recent(), self.holds.functions.all[*it].duration));
+        let holds = &self.holds.functions;
         let longest = met.into_iter().max_by_key(|at| holds.all[*at].duration);
-        holds.begun.extend(longest.map(|it| (process, unpaused, holds.all[it].duration)));
         let node = Some(entered.node);
         self.ending.functions.met.extend(longest.map(|it| Hold {
             at,
@@ -195,8 +185,10 @@ impl World {
             return;
         }
         self.remove_probe(id, entered);
-        if self.step_once(id).and_then(|()| entered.put_probe_back(id)).is_none() {
-            // The instruction faults, so the thread must meet it without the probe.
+        let is_there = |it: Entered| it.address == entered.address;
+        let has_passed = self.step_once(id).is_some() && !self.entered(id).is_some_and(is_there);
+        if !has_passed || entered.put_probe_back(id).is_none() {
+            // The instruction faults or repeats, so the thread must meet it without the probe.
             let holds = &mut self.holds.functions;
             holds.waiting_for(entered).into_iter().for_each(|at| holds.all[at].nth = 0);
             holds.note_unfit(entered.program, entered.address);
@@ -210,13 +202,24 @@ impl World {
         self.thread(id).was_held_at_entry = true;
     }
 
+    /// Threads of this host that wait at the entry of a function.
+    fn held_at_entries(&self, host: HostId) -> Vec<Pid> {
+        let is_held =
+            |id: &Pid| self.threads[id].was_held_at_entry && self.threads[id].host == host;
+        self.holds.kept.keys().copied().filter(is_held).collect()
+    }
+
+    /// Notes that a thread of this host may spin for a lock that a held one has.
+    pub(in crate::supervisor) fn note_spinner(&mut self, host: HostId) {
+        for id in self.held_at_entries(host) {
+            self.ending.holds[self.holds.kept[&id]].has_spinner = true;
+        }
+    }
+
     /// Ends all holds at functions if one keeps a thread of this host, where another thread has
     /// begun to loop. It probably spins for a lock, and each further waiter would take as long.
     pub(in crate::supervisor) fn give_up_function_holds(&mut self, host: HostId) {
-        let is_held =
-            |id: &Pid| self.threads[id].was_held_at_entry && self.threads[id].host == host;
-        let held: Vec<Pid> = self.holds.kept.keys().copied().filter(is_held).collect();
-        for id in held {
+        for id in self.held_at_entries(host) {
             self.holds.functions.all.iter_mut().for_each(|it| it.nth = 0);
             self.end_hold(id);
         }

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{Node, words};
+use super::{Node, SMALL, words};
 use crate::support::{Ended, Tribunal, has_program};
 use crate::virtual_world::has_worlds;
 
@@ -74,8 +74,67 @@ fn slow_test_a_hold_that_keeps_no_thread_changes_no_call() {
     let Some(node) = Node::built("") else { return };
     node.run("plain", &[]).exits(0);
     let plain = node.trace();
-    node.run("plain", &[hold(NEXT, 500, 9), hold("node::field", 7, 0)]).exits(0);
+    node.run("plain", &[hold(NEXT, 500, 9), hold("node::field", 7, 0)])
+        .exits(2)
+        .prints("none at node::ids::next");
     assert!(node.trace() == plain);
+    node.run("plain", &[hold(NEXT, 500, 9), hold("node::field", 7, 1)]).exits(0);
+    assert!(node.trace() != plain);
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_hold_may_use_any_name_of_its_function() {
+    let Some(node) = Node::built("") else { return };
+    for name in ["first_name", "second_name"] {
+        node.run("plain", &[hold(name, 2, 9)]).exits(0).prints(&format!("at the entry of {name}"));
+    }
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_hold_meets_a_program_that_has_overwritten_another() {
+    let Some(node) = Node::built("") else { return };
+    node.run("plain", &[]).exits(0);
+    let mut plan: Value = serde_json::from_str(&stored(&node.0, "plan.json")).unwrap();
+    plan["test"]["timing"]["holds"] = json!([hold(NEXT, 2, 9)]);
+    let file = node.0.file("held.json", &plan.to_string());
+    let script =
+        "cp /bin/true /tmp/server && /tmp/server && cp $0 /tmp/server && exec /tmp/server plain";
+    let mut command = node.0.command(&words(&format!("run --plan {}", file.display())));
+    Ended::of(command.args(["--maelstrom", &json!(["sh", "-c", script, node.1]).to_string()]))
+        .exits(0)
+        .prints("at the entry of node::ids::next");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_spin_lock_with_a_bound_is_not_accused() {
+    let Some(node) = Node::built("") else { return };
+    node.run("plain", &[]).exits(0);
+    node.run("has-a-bounded-lock", &[hold(NEXT, 3, 9)]).exits(2).prints("another thread spun");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_probes_explain_a_crash_whose_message_varies() {
+    let Some(node) = Node::built("") else { return };
+    let run = node.run("checks-and-tells-when", &[hold(NEXT, 2, 9)]);
+    run.exits(2).prints("notices changes of its code");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_watchdog_that_ends_a_hold_is_not_accused() {
+    let Some(node) = Node::built("") else { return };
+    node.run("plain", &[]).exits(0);
+    let mut plan: Value = serde_json::from_str(&stored(&node.0, "plan.json")).unwrap();
+    plan["time_limit"] = json!(4_000 * MS);
+    plan["test"]["timing"]["holds"] = json!([hold(NEXT, 5, 3_000)]);
+    let file = node.0.file("long.json", &plan.to_string());
+    node.call("has-a-watchdog", &format!("run --plan {}", file.display()))
+        .exits(2)
+        .prints("SIGABRT");
 }
 
 #[test]
@@ -107,7 +166,7 @@ fn slow_test_a_wrong_hold_gives_no_pass() {
     node.run("plain", &[hold("node::ids::nxet", 1, 9)])
         .exits(2)
         .prints("no program has an own function node::ids::nxet");
-    for function in ["node::awkward::calls", "node::awkward::traps"] {
+    for function in ["node::awkward::calls", "node::awkward::traps", "node::awkward::repeats"] {
         node.run("is-awkward", &[hold(function, 2, 9)])
             .exits(2)
             .prints(&format!("allow no hold at {function}"));
@@ -127,7 +186,8 @@ fn slow_test_a_wrong_hold_gives_no_pass() {
 fn slow_test_the_probe_of_a_hold_accuses_no_program_that_checks_its_code() {
     let Some(node) = Node::built("") else { return };
     node.run("checks-as-it-serves", &[hold(NEXT, 2, 9)])
-        .exits(0)
+        .exits(2)
+        .prints("none at node::ids::next")
         .prints("notices changes of its code");
     node.run("repeats", &[hold(NEXT, 2, 9)]).exits(1);
     assert!(stored(&node.0, "test.json").contains(NEXT));
@@ -140,10 +200,31 @@ fn slow_test_the_probe_of_a_hold_accuses_no_program_that_checks_its_code() {
 fn slow_test_probes_accuse_no_program_that_never_repeats() {
     let Some(node) = Node::built("") else { return };
     let run = node.run("checks-as-it-serves-unrepeatably", &[hold(NEXT, 2, 9)]);
-    run.exits(0).prints("notices changes of its code");
+    run.exits(2).prints("notices changes of its code");
     node.run("repeats-unrepeatably", &[hold(NEXT, 2, 9)]).exits(1);
     let hunted = node.hunt("checks-its-code-unrepeatably", "--runs 2 --seed 1", 0);
     assert!(hunted["notes"].to_string().contains("notices the probes"), "{hunted}");
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_probes_accuse_nobody_at_the_end_of_the_budget() {
+    let Some(node) = Node::built("") else { return };
+    for budget in ["400ms", "800ms", "1600ms"] {
+        let hunt = format!("{SMALL} -w unique-ids --seed 1 --jobs 1 --budget {budget}");
+        let report: Value = serde_json::from_str(&node.call("checks-soon", &hunt).stdout).unwrap();
+        assert_eq!(report["findings"], json!([]), "{report}");
+    }
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_failure_that_only_seems_to_follow_the_probes_counts() {
+    let Some(node) = Node::built("") else { return };
+    // The run fails, three without probes pass, and of the next two with probes only one fails.
+    let turns = node.0.file("turns", &format!("{:-<32}", "x---x"));
+    let hunted = node.hunt(&format!("by-turns {}", turns.display()), "--runs 1 --seed 1", 1);
+    assert!(!hunted["notes"].to_string().contains("notices the probes"), "{hunted}");
 }
 
 #[test]

@@ -55,6 +55,9 @@ struct Program {
     digest: String,
     /// Addresses of the functions.
     reached: BTreeSet<u64>,
+    /// Those of the functions that allow no probe.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    unprobed: BTreeSet<u64>,
     /// Its own functions with their addresses, in order of their scopes.
     #[serde(skip)]
     functions: OnceLock<Arc<[(Scope, u64)]>>,
@@ -116,11 +119,12 @@ impl ReachedCode {
             return Vec::new();
         }
         let (mut new, mut all) = (Vec::new(), Vec::new());
-        for (path, ProbedProgram { name, entries }) in programs {
+        for (path, ProbedProgram { name, entries, unprobed }) in programs {
             if !self.programs.contains_key(path) && self.programs.len() < PROGRAMS_MAX {
                 self.programs.extend(Program::at(path, name).map(|it| (path.clone(), it)));
             }
             let Some(program) = self.programs.get_mut(path) else { continue };
+            program.unprobed.extend(unprobed);
             let names = program.names(path, entries);
             for entry in entries {
                 let (is_new, name) =
@@ -170,16 +174,20 @@ impl ReachedCode {
         let reason = match self.probing {
             Probing::Untried => return None,
             Probing::Disturbs => {
-                "a program notices the probes in its code, so runs go without them"
+                "a program notices the probes in its code, so runs go without them and \
+                 without holds at functions"
             }
             Probing::Refused => "the kernel does not let Tribunal write to the programs' memory",
             _ if self.programs.is_empty() => {
-                "no node starts a native program directly, other than from its data or its /tmp"
+                "no node starts a native program directly, other than from {data}, {shared} or its /tmp"
             }
             _ if self.programs.iter().any(|(path, it)| !it.functions(path).is_empty()) => {
                 return None;
             }
-            _ => "the programs have no names of functions; use a build that is not stripped",
+            _ => {
+                "the programs have no names of functions, or over a million; use a build that is not \
+                 stripped"
+            }
         };
         Some(format!("reached functions are not shown: {reason}"))
     }
@@ -191,6 +199,7 @@ impl Program {
             name: name.to_owned(),
             digest: digest_of(path)?,
             reached: BTreeSet::new(),
+            unprobed: BTreeSet::new(),
             functions: OnceLock::new(),
         })
     }
@@ -223,7 +232,10 @@ impl Program {
                 named.clone().filter(|it| it.iter().any(|it| self.reached.contains(&it.1)));
             CodePart::new(name, named.count() as u64, reached.count() as u64)
         };
-        let (all, mut packages, mut unentered) = (self.functions(path), Vec::new(), Vec::new());
+        let is_known =
+            |it: &&(Scope, u64)| self.reached.contains(&it.1) || !self.unprobed.contains(&it.1);
+        let all = &Vec::from_iter(self.functions(path).iter().filter(is_known).cloned());
+        let (mut packages, mut unentered) = (Vec::new(), Vec::new());
         for functions in all.chunk_by(|one, next| one.0.package == next.0.package) {
             let package = count(&functions[0].0.package, functions);
             if package.reached == 0 {

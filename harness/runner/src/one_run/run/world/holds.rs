@@ -1,5 +1,7 @@
 //! Branches, holds and delays in the report, and those that count as pauses.
 
+use std::collections::BTreeSet;
+
 use tribunal_engine::{RunFolder, RunOutput};
 use tribunal_history::{Check, GateKind, Hold, Nanos, NodeId};
 use tribunal_world::{Delay, DelayCause, Ending, HeldThread, NamedFunctions};
@@ -23,10 +25,14 @@ pub(super) fn note(
     if timing.holds.is_empty() && delays.is_empty() {
         return;
     }
-    let texts = held.iter().map(|HeldThread { node, thread, place, began, lasted }| {
-        let began = began.as_secs_f64();
-        format!("thread {thread} of {node} for {lasted} {place} at {began:.6} s")
-    });
+    let texts = held.iter().map(
+        |HeldThread { node, thread, place, began, lasted, has_spinner, .. }| {
+            let began = began.as_secs_f64();
+            let spinner =
+                if *has_spinner { ", which counts as 1 s because another thread spun" } else { "" };
+            format!("thread {thread} of {node} for {lasted} {place} at {began:.6} s{spinner}")
+        },
+    );
     let texts = Vec::from_iter(delays.iter().map(delay_text).chain(texts));
     output.health.push(GateKind::Holds.row(match texts[..] {
         [] => "none, because no hold kept a thread during the load".to_owned(),
@@ -40,7 +46,11 @@ pub(super) fn note(
         Purpose::Search(_) | Purpose::Replay(_) | Purpose::Try(_) => true,
     };
     if !may_lack_some {
-        output.summary.gates.extend(unusable(functions));
+        let is_due = test.purpose.has_written_plan() && functions.met.is_empty();
+        let remedy =
+            "lower `at` or `nth`, or hold another function; this one may be inlined or unused";
+        let unmet = || unmet(&timing.holds, remedy).filter(|_| is_due);
+        output.summary.gates.extend(unusable(functions).or_else(unmet));
     }
     let mut all = pauses(held);
     all.extend(delays.iter().map(|it| (it.node, it.began, it.lasted)));
@@ -54,14 +64,27 @@ pub(super) fn note(
 /// Failed gate, if a hold names a function at which no thread can wait.
 fn unusable(NamedFunctions { missing, unfit, .. }: &NamedFunctions) -> Option<Check> {
     let (words, names, remedy) = if missing.is_empty() {
-        ("the first instructions allow no hold at", unfit, "hold a caller instead, or give nth 1")
+        (
+            "the first instructions allow no hold at",
+            unfit,
+            "hold a caller instead, or try nth 1; code in a shared mapping allows none",
+        )
     } else {
-        let remedy =
-            "correct or remove these holds; the function may be inlined, stripped, or of a library";
+        let remedy = "correct or remove these holds; the function may be inlined, stripped, of a library, or of a \
+             program in {data} or {shared}";
         ("no program has an own function", missing, remedy)
     };
     let figure = format!("{words} {}", listed(names.iter().cloned()));
     let gate = GateKind::Other("holds can wait at their functions".into());
+    (!names.is_empty()).then(|| gate.check(false, figure, remedy))
+}
+
+/// Failed gate for a run that held no thread at a function; `None` unless its plan asks for that.
+pub(super) fn unmet(planned: &[Hold], remedy: &str) -> Option<Check> {
+    let lasting = planned.iter().filter(|it| it.duration > Nanos::ZERO);
+    let names: BTreeSet<&str> = lasting.filter_map(Hold::function).collect();
+    let figure = format!("none at {}", listed(names.iter().map(|it| (*it).to_owned())));
+    let gate = GateKind::Other("a thread was held at a function".into());
     (!names.is_empty()).then(|| gate.check(false, figure, remedy))
 }
 
@@ -91,8 +114,11 @@ fn pauses(held: &[HeldThread]) -> Vec<(Option<NodeId>, Nanos, Nanos)> {
         let sum = first.lasted + Nanos(brief.map(|it| it.lasted.0).sum());
         let own = below(Hold::WINDOW).filter(|it| it.node == first.node);
         let own = first.lasted + Nanos(own.map(|it| it.lasted.0).sum());
-        let is_pause = first.lasted > Hold::BRIEF_MAX || sum > Hold::BRIEF_SUM_MAX;
-        is_pause.then_some((Some(first.node), first.began, own))
+        let own = if first.has_spinner { own.max(Hold::WINDOW) } else { own };
+        let is_pause =
+            first.lasted > Hold::BRIEF_MAX || sum > Hold::BRIEF_SUM_MAX || first.has_spinner;
+        is_pause
+            .then(|| (Some(first.node), first.began - first.before_pause, first.before_pause + own))
     };
     held.iter().enumerate().filter_map(pause).collect()
 }
@@ -101,17 +127,30 @@ fn pauses(held: &[HeldThread]) -> Vec<(Option<NodeId>, Nanos, Nanos)> {
 mod tests {
     use super::*;
 
+    const MS: fn(u64) -> Nanos = Nanos::from_millis;
+
+    fn held(node: u16, began: u64, lasted: u64) -> HeldThread {
+        HeldThread {
+            node: NodeId(node),
+            thread: 7,
+            place: "before fsync".into(),
+            began: MS(began),
+            lasted: MS(lasted),
+            before_pause: Nanos::ZERO,
+            has_spinner: false,
+        }
+    }
+
+    /// Beginning and length of each pause, in milliseconds.
+    fn times(held: &[HeldThread]) -> Vec<(u64, u64)> {
+        pauses(held).into_iter().map(|it| (it.1.as_millis(), it.2.as_millis())).collect()
+    }
+
     #[test]
     fn long_holds_and_dense_brief_ones_are_pauses() {
         let first_pause = |count, interval, length| {
-            let held = (0..count).map(|number: u64| HeldThread {
-                node: NodeId(1),
-                thread: 7,
-                place: "before fsync".into(),
-                began: Nanos::from_millis(500 + number * interval),
-                lasted: Nanos::from_millis(length),
-            });
-            pauses(&held.collect::<Vec<_>>()).first().map(|it| (it.1.as_millis(), it.2.as_millis()))
+            let all = (0..count).map(|number: u64| held(1, 500 + number * interval, length));
+            times(&all.collect::<Vec<_>>()).first().copied()
         };
         assert_eq!(first_pause(1, 0, 11), Some((500, 11)));
         assert_eq!(first_pause(50, 100, 10), None);
@@ -120,31 +159,20 @@ mod tests {
 
     #[test]
     fn a_long_hold_does_not_count_from_an_earlier_one() {
-        let ms = Nanos::from_millis;
-        let pauses_of = |lengths: [u64; 2]| {
-            let held = [(0, lengths[0]), (900, lengths[1])].map(|(began, lasted)| HeldThread {
-                node: NodeId(1),
-                thread: 7,
-                place: "before fsync".into(),
-                began: ms(began),
-                lasted: ms(lasted),
-            });
-            Vec::from_iter(pauses(&held).into_iter().map(|it| (it.1, it.2)))
-        };
-        assert_eq!(pauses_of([5, 200]), [(ms(900), ms(200))]);
-        assert_eq!(pauses_of([20, 1_500]), [(ms(0), ms(20)), (ms(900), ms(1_500))]);
+        assert_eq!(times(&[held(1, 0, 5), held(1, 900, 200)]), [(900, 200)]);
+        assert_eq!(times(&[held(1, 0, 20), held(1, 900, 1_500)]), [(0, 20), (900, 1_500)]);
     }
 
     #[test]
     fn holds_of_two_nodes_are_no_long_hold_of_one() {
-        let lasted = Nanos::from_millis(900);
-        let held = [1, 2].map(|node| HeldThread {
-            node: NodeId(node),
-            thread: 7,
-            place: "before fsync".into(),
-            began: Nanos::ZERO,
-            lasted,
-        });
-        assert_eq!(pauses(&held), [1, 2].map(|it| (Some(NodeId(it)), Nanos::ZERO, lasted)));
+        let both = pauses(&[held(1, 0, 900), held(2, 0, 900)]);
+        assert_eq!(both, [1, 2].map(|it| (Some(NodeId(it)), Nanos::ZERO, MS(900))));
+    }
+
+    #[test]
+    fn a_hold_counts_for_as_long_as_it_seems_to_its_program() {
+        let after_pause = HeldThread { before_pause: MS(450), ..held(1, 5_000, 300) };
+        assert_eq!(times(&[after_pause]), [(4_550, 750)]);
+        assert_eq!(times(&[HeldThread { has_spinner: true, ..held(1, 7, 1) }]), [(7, 1_000)]);
     }
 }

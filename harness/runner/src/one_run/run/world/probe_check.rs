@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use tribunal_history::{Digest, GateKind, Hold, Nanos, Status, View};
+use tribunal_engine::give_verdict;
+use tribunal_history::{Digest, GateKind, Hold, Nanos, Status, Verdict, View};
 
-use super::WorldFile;
+use super::{WorldFile, announce_repetition, holds};
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
@@ -16,7 +17,9 @@ const WITH_FEWER_HOLDS: &str =
     "a program notices changes of its code, so the run has only the holds that met a thread before";
 const WITHOUT_HOLDS: &str =
     "a program notices changes of its code, so the run has no holds at functions";
-/// Number of further pairs of runs, with and without probes, for a system that does not repeat.
+const UNHOLDABLE: &str = "use a build that does not check its code, or hold a thread at a call";
+const UNCHECKED: &str = "an interrupt came before runs without probes had shown that the probes did not cause the failure";
+/// Number of further pairs of runs, with and without probes, before a failure is put down to them.
 /// Whatever the rate of a real failure, chance puts it down to the probes in under 0.1 % of cases.
 const PAIRS: usize = 5;
 /// Number of entries for which the probes of all holds together stay in a trial. Each costs a stop.
@@ -40,18 +43,30 @@ pub(in crate::one_run::run) fn unless_probes_disturb(
     let trials = Trials { perform, interrupts: test.context.count_interrupts()? };
     let mut run = unless_view_disturbs(test.clone(), perform)?;
     for replacement in [with_narrow_holds, without_holds] {
-        let outcome = Some(Outcome::of(&run)).filter(|it| has_failed(it.status, test.purpose));
-        let Some((next, remark)) = outcome.and_then(|it| replacement(&trials, &test, (&run, &it)))
-        else {
+        let outcome = Outcome::of(&run);
+        if !has_failed(outcome.status, test.purpose) {
+            break;
+        }
+        let Some((next, remark)) = replacement(&trials, &test, (&run, &outcome)) else {
+            trials.doubt_if_interrupted(&mut run);
             continue;
         };
         test.code_view.iter().for_each(|it| it.note_disturbance());
         run.discard(&test.context);
+        let has_lost_holds = next.test().timing.holds.iter().all(|it| it.function().is_none());
         run = perform(next)?;
         run.trial.health.push(GateKind::Remark.row(remark));
-        run.unsaved = run.unsaved.take().or(run.write_again().err().map(|it| it.to_string()));
+        if has_lost_holds && test.purpose.has_written_plan() {
+            run.trial.gates.extend(holds::unmet(&test.test().timing.holds, UNHOLDABLE));
+            give_verdict(&mut run.trial, Verdict::Valid);
+        }
+        save(&mut run);
     }
     Ok(run)
+}
+
+fn save(run: &mut FinishedRun) {
+    run.unsaved = run.unsaved.take().or(run.write_again().err().map(|it| it.to_string()));
 }
 
 /// The test with probes only in the moments in which this run has held threads, if that removes
@@ -62,13 +77,16 @@ fn with_narrow_holds(
     (run, outcome): (&FinishedRun, &Outcome),
 ) -> Option<(PreparedTest, &'static str)> {
     let narrow = with_holds(test, WorldFile::in_folder(&run.folder)?.fingerprint.met_holds);
-    let tried = as_try(narrow.clone());
     let first =
-        trials.run(&tried).filter(|it| it.calls.is_some() && !outcome.is_repeated_by(it))?;
+        trials.run(&narrow).filter(|it| it.calls.is_some() && !outcome.is_repeated_by(it))?;
+    let wide = PreparedTest { code_view: None, ..test.clone() };
     // In a system that never repeats, those moments mean nothing.
-    (trials.run(&tried)?.calls == first.calls).then_some(())?;
-    let wide = as_try(PreparedTest { code_view: None, ..test.clone() });
-    outcome.is_repeated_by(&trials.run(&wide)?).then_some((narrow, WITH_FEWER_HOLDS))
+    let is_cause = trials.keep_differing(
+        pairs_for([outcome, &first]),
+        (&narrow, &|it| it.calls == first.calls),
+        (&wide, &|it| outcome.is_repeated_by(it)),
+    );
+    is_cause.then_some((narrow, WITH_FEWER_HOLDS))
 }
 
 /// The test without holds at functions, if their probes alone cause the failure of this run.
@@ -77,9 +95,9 @@ fn without_holds(
     test: &PreparedTest,
     (_, outcome): (&FinishedRun, &Outcome),
 ) -> Option<(PreparedTest, &'static str)> {
-    let (probed, plain) = (as_try(with_probes_only(test)), with_holds(test, Vec::new()));
-    let first = trials.run(&probed).filter(|it| outcome.is_repeated_by(it))?;
-    let is_cause = trials.is_due_to_probes(&first, &probed, &as_try(plain.clone()))?;
+    let (probed, plain) = (with_probes_only(test), with_holds(test, Vec::new()));
+    let first = trials.run(&probed).filter(|it| outcome.is_like(it))?;
+    let is_cause = trials.is_due_to_probes(&first, &probed, &plain)?;
     is_cause.then_some((plain, WITHOUT_HOLDS))
 }
 
@@ -89,21 +107,28 @@ fn unless_view_disturbs(test: PreparedTest, perform: Perform<'_>) -> Result<Fini
         return perform(test);
     };
     let trials = Trials { perform, interrupts: test.context.count_interrupts()? };
-    let run = perform(test.clone())?;
+    let mut run = perform(test.clone())?;
     // The hunt learns only from the first run.
     let other_view = Arc::new(CodeView::new(view.probes.clone(), view.is_trusted));
     let probed = PreparedTest { code_view: Some(other_view), ..test.clone() };
     // Probes could also hide a failure, so a hunt always compares its first run.
     let is_first = test.purpose.position().is_some_and(|it| it.number == 1);
     let plain = PreparedTest { code_view: None, ..test };
-    if !may_explain(&view, &run, is_first)
-        || trials.is_due_to_probes(&Outcome::of(&run), &probed, &plain) != Some(true)
-    {
-        return Ok(run);
+    if may_explain(&view, &run, is_first) {
+        if trials.is_due_to_probes(&Outcome::of(&run), &probed, &plain) == Some(true) {
+            view.note_disturbance();
+            run.discard(&plain.context);
+            return perform(plain);
+        }
+        trials.doubt_if_interrupted(&mut run);
     }
-    view.note_disturbance();
-    run.discard(&plain.context);
-    perform(plain)
+    announce_repetition(&plain.context, &run.trial, plain.purpose);
+    Ok(run)
+}
+
+/// Whether an interrupt has left open if probes have caused the failure of this run.
+pub(crate) fn is_unchecked(run: &FinishedRun) -> bool {
+    run.failure.as_ref().is_some_and(|it| it.status == Status::Interrupted)
 }
 
 /// Runs that are only compared.
@@ -134,16 +159,36 @@ impl Outcome {
         };
         self.status == other.status && self.violations.iter().all(is_repeated)
     }
+
+    /// Whether another run has this status, and breaks the same properties. The place and the
+    /// message of a crash may depend on the timing.
+    fn is_like(&self, other: &Outcome) -> bool {
+        let is_broken = |own: &Violation| {
+            other.violations.iter().any(|it| it.signature.property == own.signature.property)
+        };
+        self.status == other.status && self.violations.iter().all(is_broken)
+    }
 }
+
+/// Test, with the condition that each of its runs must meet.
+type Expectation<'a> = (&'a PreparedTest, &'a dyn Fn(&Outcome) -> bool);
 
 impl Trials<'_> {
     /// `None` after an interrupt, because a run that is cut short differs from every other.
     fn run(&self, test: &PreparedTest) -> Option<Outcome> {
         (!self.interrupts.is_interrupted()).then_some(())?;
-        let run = (self.perform)(test.clone()).ok()?;
+        let purpose = Purpose::Try(BatchPosition { number: 1, of: 1, failed: 0 });
+        let run = (self.perform)(PreparedTest { purpose, ..test.clone() }).ok()?;
         let outcome = Outcome::of(&run);
         run.discard(&test.context);
         (!self.interrupts.is_interrupted()).then_some(outcome)
+    }
+
+    /// Whether both tests meet their conditions in this number of pairs of runs.
+    fn keep_differing(&self, pairs: usize, one: Expectation<'_>, other: Expectation<'_>) -> bool {
+        let is_met =
+            |(test, expected): Expectation<'_>| self.run(test).as_ref().is_some_and(expected);
+        (0..pairs).all(|_| is_met(one) && is_met(other))
     }
 
     /// Whether its probes have given a run of the test `probed` this outcome.
@@ -157,20 +202,38 @@ impl Trials<'_> {
         let second = self.run(plain)?;
         if second.calls == first.calls {
             // The first run may have differed for another reason, such as a cache that it filled.
-            return Some(self.run(probed)?.calls != first.calls);
+            let is_plain = |it: &Outcome| it.calls == first.calls;
+            let pairs = pairs_for([outcome, &first]);
+            return Some(self.keep_differing(
+                pairs,
+                (probed, &|it| !is_plain(it)),
+                (plain, &is_plain),
+            ));
         }
         // All runs of this system differ, so only their results can tell.
-        let is_alike = |it: Outcome| outcome.is_repeated_by(&it);
-        let mut is_cause = !is_alike(first) && !is_alike(second);
-        for _ in 0..PAIRS {
-            is_cause = is_cause && is_alike(self.run(probed)?) && !is_alike(self.run(plain)?);
+        let is_alike = |it: &Outcome| outcome.is_repeated_by(it);
+        let is_other = |it: &Outcome| !is_alike(it);
+        let may_be_cause = is_other(&first) && is_other(&second);
+        Some(may_be_cause && self.keep_differing(PAIRS, (probed, &is_alike), (plain, &is_other)))
+    }
+
+    /// Marks a failed run as interrupted if that has happened to the runs which had to confirm it.
+    fn doubt_if_interrupted(&self, run: &mut FinishedRun) {
+        let outcome = Outcome::of(run);
+        let accuses = !outcome.violations.is_empty()
+            || !matches!(outcome.status, Status::Valid | Status::Unknown | Status::Interrupted);
+        if accuses && self.interrupts.is_interrupted() {
+            run.failure = Some(Failure::new(Status::Interrupted, UNCHECKED, "repeat the run"));
+            run.trial.health.push(GateKind::Remark.row(UNCHECKED));
+            save(run);
         }
-        Some(is_cause)
     }
 }
 
-fn as_try(test: PreparedTest) -> PreparedTest {
-    PreparedTest { purpose: Purpose::Try(BatchPosition { number: 1, of: 1, failed: 0 }), ..test }
+/// Number of pairs that must agree with two different outcomes. A system with little chance in it
+/// can seem to repeat for a few runs, which must cost no violation.
+fn pairs_for(outcomes: [&Outcome; 2]) -> usize {
+    if outcomes.iter().all(|it| it.violations.is_empty()) { 1 } else { PAIRS }
 }
 
 /// The test with these holds in the place of its holds at functions.
