@@ -70,6 +70,8 @@ def arguments(cell: ObjectCell, use: Use, folder: Path, seed: int) -> list[str]:
     settings: dict[str, object] = {"cluster": cell.cluster.value, "workload": cell.workload}
     # Puts are rare in this workload, and a run without one is unknown.
     rate = 4 * RATE if cell.workload == "kv-append" else RATE
+    # Only many changes before the kill show that every node takes them.
+    rate *= 4 if cell.defect is Planted.REFUSING_NODE else 1
     settings |= {"seed": seed, "concurrency": cell.nodes, "rate": rate}
     settings |= {"time-limit": LOAD_OF_MANY_RUNS if use in RUNS else LOAD}
     # Until a counter has had time to converge, a missing add may only be late.

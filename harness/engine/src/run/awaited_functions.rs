@@ -5,7 +5,7 @@
 
 mod kind;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use tribunal_cluster::Command;
 use tribunal_history::{ErrorClass, Function, Nanos, NodeId, Outcome, Value};
@@ -16,9 +16,10 @@ pub(super) use kind::{Kind, Outcomes};
 
 /// Number of other operations after which the load is taken to have dropped a function.
 const OTHERS_MAX: u64 = 100;
-/// The same for a rare function that has failed since the heal: this many of its usual intervals,
-/// and at most this many times [`OTHERS_MAX`].
-const INTERVALS_MAX: u64 = 10;
+/// The same for a function that is rare, or has failed since the heal. A failure may make it rare.
+const OTHERS_OF_RARE_MAX: u64 = 1_000;
+/// Number of changes in a row that show that no node refuses any by design, as followers may.
+const FIRST_CHANGES_MIN: u64 = 20;
 /// Longest wait for a system or a node that answers nothing at all. The recovery then waits for it.
 const SILENCE_MAX: Nanos = Nanos::from_secs(2);
 
@@ -30,8 +31,9 @@ pub(super) struct AwaitedFunctions {
     count: u64,
     /// For each node, the latest invocation of an operation that ended `ok`.
     answered: BTreeMap<NodeId, Nanos>,
-    /// Nodes that accepted a change before the first fault.
-    first_writers: BTreeSet<NodeId>,
+    /// For each node, the number of changes that it accepted before the first fault, since one last
+    /// failed on any node.
+    first_changes: BTreeMap<NodeId, u64>,
     /// Beginning of the wait; `None` unless it has begun.
     pub(super) since: Option<Nanos>,
     /// Thread that sends a probe during the wait. The generator knows nothing of that operation.
@@ -41,6 +43,12 @@ pub(super) struct AwaitedFunctions {
 }
 
 impl AwaitedFunctions {
+    /// Nodes that accepted changes side by side before the first fault, while none refused any.
+    fn first_writers(&self) -> impl Iterator<Item = NodeId> {
+        let are_enough = self.first_changes.values().sum::<u64>() >= FIRST_CHANGES_MIN;
+        self.first_changes.keys().copied().filter(move |_| are_enough)
+    }
+
     /// Kinds for which the run has waited in vain. A failure of the whole system explains those of
     /// its parts, which are left out.
     pub(super) fn in_vain(&self) -> impl Iterator<Item = (Kind, &Outcomes)> {
@@ -72,12 +80,12 @@ impl Run {
         }
         let (whole, kinds) = (Kind::of(&done.operation, false), self.kinds_of(done));
         let is_first = || self.faults.entries().iter().all(|it| it.record.begun.is_none());
-        if matches!(outcome, Outcome::Ok(_))
-            && whole.only_changes(self.object)
-            && !self.phases.functions.first_writers.contains(&node)
-            && is_first()
-        {
-            self.phases.functions.first_writers.insert(node);
+        if whole.only_changes(self.object) && is_first() {
+            let accepted = &mut self.phases.functions.first_changes;
+            match outcome {
+                Outcome::Ok(_) => *accepted.entry(node).or_default() += 1,
+                Outcome::Fail(_) | Outcome::Info(_) => accepted.clear(),
+            }
         }
         if self.generator.is_on_single_key(&done.operation) {
             return;
@@ -112,21 +120,32 @@ impl Run {
         }
     }
 
-    /// Whether this node must accept changes again. Unless all did so before the first fault, only
-    /// a leader may have to. A node may also protect a disk that has failed.
+    /// Whether this node must accept changes again. Unless all did so side by side, only a leader
+    /// or the owner of a key may have to. A node may also protect a disk that has failed.
     fn must_accept_changes(&self, node: NodeId) -> bool {
-        let (serving, functions) = (self.topology().serving(), &self.phases.functions);
+        let serving = self.topology().serving();
         serving.len() > 1
-            && serving.iter().all(|it| functions.first_writers.contains(it))
+            && serving
+                .iter()
+                .all(|node| self.phases.functions.first_writers().any(|it| it == *node))
             && !self.has_ended(node)
             && !self.faults.departed().contains(&node)
             && !self.faults.entries().iter().any(|it| it.record.harms_disk_of(node))
     }
 
+    /// Whether a function may fail only because no client is on the node that serves it.
+    pub(super) fn may_miss_leader(&self) -> bool {
+        let (working, spare) = self.threads.all.split_at(self.threads.working as usize);
+        let has_client = |node| working.iter().any(|it| it.node == node);
+        !spare.is_empty()
+            && self.phases.functions.first_writers().count() < 2
+            && !self.only_leader().is_some_and(has_client)
+    }
+
     /// Whether the load still has operations of this kind.
     fn is_drawn(&self, kind: Kind, outcomes: &Outcomes, healed: Nanos) -> bool {
-        let interval = if outcomes.has_failed_since(healed) { outcomes.interval() } else { 0 };
-        let most = OTHERS_MAX.max(INTERVALS_MAX * interval.min(OTHERS_MAX));
+        let is_rare = kind.is_rare() || outcomes.has_failed_since(healed);
+        let most = if is_rare { OTHERS_OF_RARE_MAX } else { OTHERS_MAX };
         self.phases.functions.count - outcomes.last < most
             || self.threads.in_progress().flat_map(|it| self.kinds_of(it)).any(|it| it == kind)
     }

@@ -309,6 +309,15 @@ impl Run {
     /// Failed gates for the functions that did not work again. Failing writes explain all others.
     fn stuck_gates(&self) -> Vec<Gate> {
         let in_vain = || self.phases.functions.in_vain();
+        let too_few_tries = |(kind, outcomes): (Kind, &Outcomes), remedy: &str| {
+            let name = format!("enough tries of {} after the last heal", outcomes.name(kind));
+            let figure = format!("none of {} ok", outcomes.failures);
+            Gate::new(GateKind::Other(name), false, figure, Remedy::Specific(remedy.into()))
+        };
+        if self.may_miss_leader() {
+            let remedy = "raise --concurrency, so that each node has a client";
+            return in_vain().map(|it| too_few_tries(it, remedy)).collect();
+        }
         let gate =
             |kind, count| self.gate_after_heal(kind, false, format!("none of {count}"), None);
         let writes = in_vain().filter(|(kind, _)| kind.is_plain_write() && kind.part.is_none());
@@ -316,16 +325,15 @@ impl Run {
         if let count @ 1.. = writes.map(|(_, it)| it.failures).sum::<u64>() {
             return vec![gate(GateKind::Writes, count)];
         }
-        let of_kind = |(kind, outcomes): (Kind, &Outcomes)| {
-            let name = outcomes.name(kind);
-            if outcomes.is_stuck(kind) {
-                return gate(GateKind::WorksAgain(name), outcomes.failures);
-            }
-            let kind = GateKind::Other(format!("enough tries of {name} after the last heal"));
-            let remedy = Remedy::Specific("raise --rate or --recovery-limit".into());
-            Gate::new(kind, false, format!("none of {} ok", outcomes.failures), remedy)
-        };
-        in_vain().map(of_kind).collect()
+        let stuck = in_vain().filter(|(kind, it)| it.is_stuck(*kind));
+        let stuck: Vec<_> = stuck
+            .map(|(kind, it)| gate(GateKind::WorksAgain(it.name(kind)), it.failures))
+            .collect();
+        // A stuck function may keep the load from trying others.
+        if !stuck.is_empty() {
+            return stuck;
+        }
+        in_vain().map(|it| too_few_tries(it, "raise --rate or --recovery-limit")).collect()
     }
 
     /// Gate that the system must pass within the recovery limit.

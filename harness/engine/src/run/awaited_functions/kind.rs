@@ -69,6 +69,11 @@ impl Kind {
         matches!(self.function, Write | Put | Append | Add | Enqueue | Send)
     }
 
+    /// Whether the load goes without it for long times, and still comes back to it.
+    pub(super) fn is_rare(self) -> bool {
+        self.poller == Some(Poller::Assigned)
+    }
+
     /// Whether it changes data, and needs nothing else of the system.
     pub(super) fn only_changes(self, object: Object) -> bool {
         self.is_change && self.step.is_none() && !self.may_be_refused(object)
@@ -125,11 +130,6 @@ impl Outcomes {
 
     pub(super) fn has_failed_since(&self, time: Nanos) -> bool {
         self.failed.is_some_and(|(_, last)| last >= time)
-    }
-
-    /// Mean number of operations of all kinds from one of this kind to the next.
-    pub(super) const fn interval(&self) -> u64 {
-        self.last / (self.successes + self.earlier_failures + self.failures)
     }
 
     /// Whether chance cannot explain the failures, at the share of successes that the kind had.

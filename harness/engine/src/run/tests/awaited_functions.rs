@@ -20,18 +20,19 @@ const REFUSED: Outcome = Outcome::Fail(ErrorClass::Rejected);
 /// Functions that fail their gates, and the number of operations since the load, of a run whose
 /// only fault lasts to the end of the load.
 fn run(workload: &str, defect: Defect) -> (Vec<String>, usize) {
-    run_with(workload, &[], &mut |_, operation, healed| defect(operation, healed?))
+    run_with(workload, (&[], 10), &mut |_, operation, healed| defect(operation, healed?))
 }
 
 /// As [`run`], with a defect that also gets the client's process and node, and operations before
 /// the heal.
 fn run_with(
     workload: &str,
-    features: &[BrokerFeature],
-    defect: &mut dyn FnMut((ProcessId, NodeId), &Operation, Option<Nanos>) -> Option<Outcome>,
+    (features, concurrency): (&[BrokerFeature], u32),
+    defect: &mut impl FnMut((ProcessId, NodeId), &Operation, Option<Nanos>) -> Option<Outcome>,
 ) -> (Vec<String>, usize) {
     let (workload, time_limit) = (find(workload).unwrap(), Nanos::from_secs(10));
-    let mut plan = Plan { time_limit, recovery_limit: Nanos::from_secs(5), ..plan("pause") };
+    let mut plan =
+        Plan { time_limit, concurrency, recovery_limit: Nanos::from_secs(5), ..plan("pause") };
     plan.schedule.faults.truncate(1);
     plan.schedule.faults[0].lasts = None;
     let mut generator = (workload.generator)(&GeneratorOptions::new(plan.seed, plan.concurrency));
@@ -103,16 +104,35 @@ fn a_function_that_never_works_again_fails_its_gate() {
 
 #[test]
 fn one_node_must_accept_changes_again_if_all_did_at_first() {
-    let failed = |has_only_followed: fn(NodeId) -> bool| {
+    // Takes the number of a change and its node, and says whether it is refused before the heal.
+    let failed = |refuses_early: fn(u16, NodeId) -> bool| {
+        let mut count = 0;
         let mut defect = |(_, node), it: &Operation, healed: Option<Nanos>| {
+            count += u16::from(is_change(it));
             let refuses =
-                if healed.is_some() { node == NodeId(2) } else { has_only_followed(node) };
+                if healed.is_some() { node == NodeId(2) } else { refuses_early(count, node) };
             (refuses && is_change(it)).then_some(REFUSED)
         };
-        run_with("set", &[], &mut defect).0
+        run_with("set", (&[], 10), &mut defect).0
     };
-    assert_eq!(failed(|_| false), ["add on n2"]);
-    assert_eq!(failed(|node| node == NodeId(3)), [""; 0], "n2 may have been a leader");
+    assert_eq!(failed(|_, _| false), ["add on n2"]);
+    assert_eq!(failed(|count, _| count < 5), ["add on n2"], "the start may be slow");
+    assert_eq!(failed(|_, node| node == NodeId(3)), [""; 0], "n3 is a follower");
+    assert_eq!(failed(|count, node| node.0 != 1 + count / 10 % 5), [""; 0], "the lead moves");
+    assert_eq!(failed(|count, _| count % 3 == 0), [""; 0], "each node owns only some keys");
+}
+
+#[test]
+fn a_leader_without_a_client_is_not_accused() {
+    let failed = |do_followers_refuse: bool| {
+        let mut defect = |(_, node), it: &Operation, healed: Option<Nanos>| {
+            let refuses = healed.is_some() || do_followers_refuse && node != NodeId(1);
+            (refuses && is_change(it)).then_some(REFUSED)
+        };
+        run_with("set", (&[], 4), &mut defect).0
+    };
+    assert_eq!(failed(true), ["enough tries of add after the last heal"]);
+    assert_eq!(failed(false), ["a write"]);
 }
 
 #[test]
@@ -125,7 +145,7 @@ fn polls_of_the_group_do_not_stand_for_those_after_assign() {
         let is_stuck = healed.is_some() && assigned.get(&process) == Some(&true);
         (is_stuck && it.function == Function::Poll).then_some(Outcome::Ok(Value::Nil))
     };
-    let (failed, _) = run_with("broker", &[BrokerFeature::Assign], &mut defect);
+    let (failed, _) = run_with("broker", (&[BrokerFeature::Assign], 10), &mut defect);
     assert_eq!(failed, ["poll with messages after assign"]);
 }
 
@@ -134,7 +154,7 @@ fn a_rare_function_that_fails_is_awaited() {
     let mut defect = |_, it: &Operation, healed: Option<Nanos>| {
         (healed.is_some() && it.function.as_str() == "assign").then_some(REFUSED)
     };
-    assert_eq!(run_with("broker", &[BrokerFeature::Assign], &mut defect).0, ["assign"]);
+    assert_eq!(run_with("broker", (&[BrokerFeature::Assign], 10), &mut defect).0, ["assign"]);
 }
 
 #[test]

@@ -202,7 +202,11 @@ fn a_run_is_kept_if_its_load_enters_a_new_function() {
         let mut reach = Reach { world, ..Reach::default() };
         let (candidate, test) = search.propose(0).unwrap();
         let entries = vec![Entry { address: 7, time: Nanos::from_secs(second), node: NodeId(2) }];
-        let programs = [("/bin/sh".into(), ProbedProgram { name: "sh".into(), entries })].into();
+        let programs = [(
+            "/bin/sh".into(),
+            ProbedProgram { name: "sh".into(), entries, unprobed: Vec::new() },
+        )]
+        .into();
         let view = search.code_view(&candidate, &test).unwrap();
         view.sights.set(CodeSights { programs, ..CodeSights::default() }).unwrap();
         search.learn_code((&candidate, &view), true, Some(&mut reach));
