@@ -84,7 +84,7 @@ pub(super) fn unmet(planned: &[Hold], remedy: &str) -> Option<Check> {
     let lasting = planned.iter().filter(|it| it.duration > Nanos::ZERO);
     let names: BTreeSet<&str> = lasting.filter_map(Hold::function).collect();
     let figure = format!("none at {}", listed(names.iter().map(|it| (*it).to_owned())));
-    let gate = GateKind::Other("a thread was held at a function".into());
+    let gate = GateKind::Other("holds at functions meet a thread".into());
     (!names.is_empty()).then(|| gate.check(false, figure, remedy))
 }
 
