@@ -11,7 +11,7 @@ use tribunal_cluster::Command;
 use tribunal_history::{ErrorClass, Function, Nanos, NodeId, Outcome, Value};
 
 use super::{Outstanding, Run};
-use kind::{FAILURES_MIN, Part};
+use kind::Part;
 pub(super) use kind::{Kind, Outcomes};
 
 /// Number of other operations after which the load is taken to have dropped a function.
@@ -29,11 +29,15 @@ pub(super) struct AwaitedFunctions {
     kinds: BTreeMap<Kind, Outcomes>,
     /// Number of operations that have ended.
     count: u64,
+    /// That number at the last `ok`.
+    last_ok: u64,
     /// For each node, the latest invocation of an operation that ended `ok`.
     answered: BTreeMap<NodeId, Nanos>,
     /// For each node, the number of changes that it accepted before the first fault, since one last
     /// failed on any node.
     first_changes: BTreeMap<NodeId, u64>,
+    /// Whether a change failed before the first fault.
+    has_first_failure: bool,
     /// Beginning of the wait; `None` unless it has begun.
     pub(super) since: Option<Nanos>,
     /// Thread that sends a probe during the wait. The generator knows nothing of that operation.
@@ -43,10 +47,15 @@ pub(super) struct AwaitedFunctions {
 }
 
 impl AwaitedFunctions {
-    /// Nodes that accepted changes side by side before the first fault, while none refused any.
-    fn first_writers(&self) -> impl Iterator<Item = NodeId> {
-        let are_enough = self.first_changes.values().sum::<u64>() >= FIRST_CHANGES_MIN;
-        self.first_changes.keys().copied().filter(move |_| are_enough)
+    /// Whether chance cannot explain that the last changes before the first fault all succeeded.
+    pub(super) fn are_first_changes_enough(&self) -> bool {
+        self.first_changes.values().sum::<u64>() >= FIRST_CHANGES_MIN
+    }
+
+    /// Whether this node accepted changes before the first fault, while no node refused any.
+    fn is_first_writer(&self, node: NodeId) -> bool {
+        self.first_changes.contains_key(&node)
+            && (self.are_first_changes_enough() || !self.has_first_failure)
     }
 
     /// Kinds for which the run has waited in vain. A failure of the whole system explains those of
@@ -81,10 +90,12 @@ impl Run {
         let (whole, kinds) = (Kind::of(&done.operation, false), self.kinds_of(done));
         let is_first = || self.faults.entries().iter().all(|it| it.record.begun.is_none());
         if whole.only_changes(self.object) && is_first() {
-            let accepted = &mut self.phases.functions.first_changes;
-            match outcome {
-                Outcome::Ok(_) => *accepted.entry(node).or_default() += 1,
-                Outcome::Fail(_) | Outcome::Info(_) => accepted.clear(),
+            let functions = &mut self.phases.functions;
+            if let Outcome::Ok(_) = outcome {
+                *functions.first_changes.entry(node).or_default() += 1;
+            } else {
+                functions.first_changes.clear();
+                functions.has_first_failure = true;
             }
         }
         if self.generator.is_on_single_key(&done.operation) {
@@ -104,8 +115,7 @@ impl Run {
         if let Outcome::Ok(_) = outcome {
             let answered = functions.answered.entry(node).or_default();
             *answered = done.invoked.max(*answered);
-            let failing = functions.kinds.values_mut().filter(|it| it.failures >= FAILURES_MIN);
-            failing.for_each(|it| it.fails_alone = true);
+            functions.last_ok = functions.count;
         }
         for kind in kinds {
             if has_worked && is_awaited {
@@ -125,9 +135,7 @@ impl Run {
     fn must_accept_changes(&self, node: NodeId) -> bool {
         let serving = self.topology().serving();
         serving.len() > 1
-            && serving
-                .iter()
-                .all(|node| self.phases.functions.first_writers().any(|it| it == *node))
+            && serving.iter().all(|node| self.phases.functions.is_first_writer(*node))
             && !self.has_ended(node)
             && !self.faults.departed().contains(&node)
             && !self.faults.entries().iter().any(|it| it.record.harms_disk_of(node))
@@ -137,9 +145,10 @@ impl Run {
     pub(super) fn may_miss_leader(&self) -> bool {
         let (working, spare) = self.threads.all.split_at(self.threads.working as usize);
         let has_client = |node| working.iter().any(|it| it.node == node);
-        !spare.is_empty()
-            && self.phases.functions.first_writers().count() < 2
-            && !self.only_leader().is_some_and(has_client)
+        let functions = &self.phases.functions;
+        let needs_no_leader =
+            functions.are_first_changes_enough() && functions.first_changes.len() > 1;
+        !spare.is_empty() && !needs_no_leader && !self.only_leader().is_some_and(has_client)
     }
 
     /// Whether the load still has operations of this kind.
@@ -180,7 +189,7 @@ impl Run {
         let has_service = awaited.iter().any(|(kind, outcomes)| {
             let failing = outcomes.failed.map_or(healed, |(first, _)| first.max(healed));
             // The rest of the system may have served while a part was under its fault.
-            outcomes.fails_alone && kind.part.is_none()
+            outcomes.was_failing_at(functions.last_ok) && kind.part.is_none()
                 || functions.answered.values().any(|it| *it > failing)
         });
         let failing = awaited.iter().filter(|it| it.1.has_failed_since(healed));

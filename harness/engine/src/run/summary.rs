@@ -326,9 +326,16 @@ impl Run {
             return vec![gate(GateKind::Writes, count)];
         }
         let stuck = in_vain().filter(|(kind, it)| it.is_stuck(*kind));
-        let stuck: Vec<_> = stuck
-            .map(|(kind, it)| gate(GateKind::WorksAgain(it.name(kind)), it.failures))
-            .collect();
+        let stuck_gate = |(kind, it): (Kind, &Outcomes)| {
+            // A few early successes may be chance, on a node that accepts only its own keys.
+            if kind.node().is_some() && !self.phases.functions.are_first_changes_enough() {
+                let remedy = "raise --rate or start the faults later, so that 20 changes come \
+                              before the first fault";
+                return too_few_tries((kind, it), remedy);
+            }
+            gate(GateKind::WorksAgain(it.name(kind)), it.failures)
+        };
+        let stuck: Vec<_> = stuck.map(stuck_gate).collect();
         // A stuck function may keep the load from trying others.
         if !stuck.is_empty() {
             return stuck;

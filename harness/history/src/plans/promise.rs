@@ -71,8 +71,8 @@ pub enum Promise {
 /// Error for the name of a promise that does not exist.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "there is no promise '{0}'; known are {known}, and ends-within with a time limit, as \
-     'ends-within 10s'",
+    "there is no promise '{0}'; known are {known}, strictly-linearizable in a folder, and \
+     ends-within with a time limit, as 'ends-within 10s'",
     known = promise_names()
 )]
 pub struct UnknownPromise(String);

@@ -5,7 +5,7 @@ use tribunal_history::{Function, Nanos, NodeId, Object, Operation, Value};
 use crate::run::threads::is_change;
 
 /// Number of successes that must have failed to appear before a function counts as stuck.
-pub(super) const FAILURES_MIN: u64 = 10;
+const FAILURES_MIN: u64 = 10;
 
 /// Operations that work or fail together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,7 +56,7 @@ impl Kind {
         }
     }
 
-    pub(super) const fn node(self) -> Option<NodeId> {
+    pub(in crate::run) const fn node(self) -> Option<NodeId> {
         if let Some(Part::Node(node)) = self.part { Some(node) } else { None }
     }
 
@@ -105,10 +105,10 @@ pub(in crate::run) struct Outcomes {
     pub(super) worked: Nanos,
     /// Invocations of the first and the last failure since then.
     pub(super) failed: Option<(Nanos, Nanos)>,
-    /// Whether another kind succeeded after [`FAILURES_MIN`] of these failures.
-    pub(super) fails_alone: bool,
     /// Number of operations of all kinds that had ended with its last one.
     pub(super) last: u64,
+    /// That number when these failures reached [`FAILURES_MIN`].
+    failing_from: Option<u64>,
 }
 
 impl Outcomes {
@@ -126,6 +126,14 @@ impl Outcomes {
         let first = self.failed.map_or(invoked, |(first, _)| first);
         (self.failures, self.last) = (self.failures + 1, last);
         (self.failed, self.was_empty) = (Some((first, invoked)), was_empty);
+        if self.failures == FAILURES_MIN {
+            self.failing_from = Some(last);
+        }
+    }
+
+    /// Whether it had failed [`FAILURES_MIN`] times before the operation with this number ended.
+    pub(super) fn was_failing_at(&self, number: u64) -> bool {
+        self.failing_from.is_some_and(|it| it < number)
     }
 
     pub(super) fn has_failed_since(&self, time: Nanos) -> bool {

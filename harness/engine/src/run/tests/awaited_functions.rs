@@ -2,7 +2,7 @@
 
 use tribunal_cluster::{Command, DriverEvent, Entry};
 use tribunal_history::{
-    BrokerFeature, ErrorClass, Function, GateKind, Nanos, NodeId, Operation, Outcome, Plan,
+    At, BrokerFeature, ErrorClass, Function, GateKind, Nanos, NodeId, Operation, Outcome, Plan,
     ProcessId, Value,
 };
 use tribunal_workloads::{GeneratorOptions, LastWrites, find};
@@ -15,6 +15,8 @@ use crate::{Fitting, Run, RunOptions};
 /// Outcome of an operation at this time after the heal; `None` if it works.
 type Defect = fn(&Operation, Nanos) -> Option<Outcome>;
 
+/// Time at which each node has accepted a change, and all together fewer than 20.
+const EARLY: Nanos = Nanos::from_millis(70);
 const REFUSED: Outcome = Outcome::Fail(ErrorClass::Rejected);
 
 /// Functions that fail their gates, and the number of operations since the load, of a run whose
@@ -27,7 +29,17 @@ fn run(workload: &str, defect: Defect) -> (Vec<String>, usize) {
 /// the heal.
 fn run_with(
     workload: &str,
+    clients: (&[BrokerFeature], u32),
+    defect: &mut impl FnMut((ProcessId, NodeId), &Operation, Option<Nanos>) -> Option<Outcome>,
+) -> (Vec<String>, usize) {
+    run_changed(workload, clients, &|_| {}, defect)
+}
+
+/// As [`run_with`], with a change of the plan.
+fn run_changed(
+    workload: &str,
     (features, concurrency): (&[BrokerFeature], u32),
+    change: &dyn Fn(&mut Plan),
     defect: &mut impl FnMut((ProcessId, NodeId), &Operation, Option<Nanos>) -> Option<Outcome>,
 ) -> (Vec<String>, usize) {
     let (workload, time_limit) = (find(workload).unwrap(), Nanos::from_secs(10));
@@ -35,6 +47,7 @@ fn run_with(
         Plan { time_limit, concurrency, recovery_limit: Nanos::from_secs(5), ..plan("pause") };
     plan.schedule.faults.truncate(1);
     plan.schedule.faults[0].lasts = None;
+    change(&mut plan);
     let mut generator = (workload.generator)(&GeneratorOptions::new(plan.seed, plan.concurrency));
     generator.use_features(features, plan.operation_timeout);
     if workload.name == "set" {
@@ -120,6 +133,20 @@ fn one_node_must_accept_changes_again_if_all_did_at_first() {
     assert_eq!(failed(|_, node| node == NodeId(3)), [""; 0], "n3 is a follower");
     assert_eq!(failed(|count, node| node.0 != 1 + count / 10 % 5), [""; 0], "the lead moves");
     assert_eq!(failed(|count, _| count % 3 == 0), [""; 0], "each node owns only some keys");
+}
+
+#[test]
+fn an_early_fault_does_not_hide_a_read_only_node() {
+    let failed = |is_read_only: bool| {
+        let mut defect = |(_, node), it: &Operation, healed: Option<Nanos>| {
+            let refuses = is_read_only && healed.is_some() && node == NodeId(2);
+            (refuses && is_change(it)).then_some(REFUSED)
+        };
+        let early = |plan: &mut Plan| plan.schedule.faults[0].at = At::Time(EARLY);
+        run_changed("set", (&[], 5), &early, &mut defect).0
+    };
+    assert_eq!(failed(true), ["enough tries of add on n2 after the last heal"]);
+    assert_eq!(failed(false), [""; 0]);
 }
 
 #[test]
