@@ -23,7 +23,7 @@ from pathlib import Path
 
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
 VERDICT = re.compile(
-    r"(VALID|INVALID|UNKNOWN|HARNESS ERROR|[✓✗]|the regression test|reproduced|stopped) "
+    r"(VALID|INVALID|UNKNOWN|ERROR|[✓✗]|the regression test|reproduced|stopped) "
 )
 # Seconds for a command, and for its cleanup after an interrupt.
 COMMAND_TIMEOUT = 180
@@ -32,7 +32,7 @@ CLEANUP_TIMEOUT = 30
 LONG_PARTITION = """{"tribunal_schedule": 1, "faults": [{
     "id": 1, "family": "partition", "kind": {"partition": {"shape": "one", "at_heal": "deliver"}},
     "targets": "leader", "at": "0s", "lasts": "12s"}]}"""
-LIVE_SHRINK = "tribunal shrink latest --system ./my-etcd --time-limit 30s"
+LIVE_SHRINK = "tribunal shrink latest --time-limit 30s"
 # The only changes to commands, for those that depend on luck or take minutes.
 CHANGES = {
     "tribunal hunt": "tribunal hunt --nemesis isolate-leader --operation-timeout 500ms",

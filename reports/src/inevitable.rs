@@ -107,14 +107,29 @@ impl Inevitability {
                 true => format!("{failure} came with every timing, even from the start."),
                 false => format!("{failure} shows no jump in these runs; raise --times."),
             };
-            let ends = self.moments.first().into_iter().chain(self.moments.last());
-            return [heading].into_iter().chain(ends.map(Moment::describe)).collect();
+            let all = self.share_of("from all moments", |_| true);
+            return [heading, all].into_iter().chain(self.last_escape(Nanos::ZERO)).collect();
         };
-        let escape = self.moments.iter().rfind(|it| it.at >= after.at && it.same < it.runs);
+        let escape = self.last_escape(after.at);
         let what = if escape.is_none() { "inevitable" } else { "more likely" };
         let (from, to) = (seconds(before.at), seconds(after.at));
         let heading = format!("{failure} became {what} between {from} and {to}.");
-        let escape = escape.map(|it| format!("a run from {} still lacked it", seconds(it.at)));
-        [heading, before.describe(), after.describe()].into_iter().chain(escape).collect()
+        // The two moments were picked among many, so their own shares exaggerate the jump.
+        let earlier = self.share_of(&format!("from {from} or earlier"), |at| at <= before.at);
+        let later = self.share_of(&format!("from {to} or later"), |at| at >= after.at);
+        [heading, earlier, later].into_iter().chain(escape).collect()
+    }
+
+    fn last_escape(&self, since: Nanos) -> Option<String> {
+        let escape = self.moments.iter().rfind(|it| it.at >= since && it.same < it.runs)?;
+        Some(format!("a run from {} still lacked it", seconds(escape.at)))
+    }
+
+    fn share_of(&self, start: &str, is_meant: impl Fn(Nanos) -> bool) -> String {
+        let moments = self.moments.iter().filter(|it| is_meant(it.at));
+        let (same, runs) = moments.fold((0_u64, 0_u64), |(same, runs), it| {
+            (same.saturating_add(it.same.min(it.runs)), runs.saturating_add(it.runs))
+        });
+        format!("{start}, {same} of {runs} fail: {}", rate_words(same, runs))
     }
 }

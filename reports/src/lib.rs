@@ -28,9 +28,12 @@ pub mod inevitable;
 pub mod known;
 #[doc(hidden)]
 pub mod logs;
+#[doc(hidden)]
+pub mod passwords;
 mod policy;
 mod released;
 mod run;
+mod screen;
 pub mod store_pages;
 mod style;
 mod text;
@@ -60,8 +63,12 @@ pub use released::{APPLIED_TWICE, render_html, render_html_with_logs};
 #[doc(hidden)]
 pub use run::bug_report::BugReport;
 pub use run::markdown::summary_markdown;
+#[doc(hidden)]
+pub use run::next_step::{NextStep, next_step};
 pub use run::page::render_graded_html;
 pub use run::terminal::{brief_terminal, terminal};
+#[doc(hidden)]
+pub use screen::Screen;
 pub use style::Style;
 pub use text::clean;
 pub use url::file_url;

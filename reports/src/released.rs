@@ -11,11 +11,18 @@ use crate::grades::figures::{GradeFigures, PERCENTILES};
 use crate::grades::traffic::Counts;
 use crate::render_graded_html;
 
+/// Whether a count of a hunt is about a violation that the claim allows.
+pub(crate) fn names_expected(text: &str) -> bool {
+    text.ends_with(" (expected)")
+}
+
 /// Beginning of the line in a finding's details that says which operation was repeated.
 pub const APPLIED_TWICE: &str = DetailKind::AppliedTwice.prefix();
 
 /// Beginning of the names of the rows with grades.
 const GRADE: &str = "grade ";
+/// Number of words by which crashes are told apart. A line may be cut after some more.
+const PATTERN_WORDS_MAX: usize = 20;
 /// Grade with the value of a violation. The remedy of its row tells the value's way.
 const BLAMED: &str = "blamed-value";
 
@@ -51,6 +58,40 @@ pub(crate) fn without_remark(label: &str) -> (&str, bool) {
         Some((plain, remark)) if remark.ends_with(" matter)") => (plain, false),
         _ => (label, false),
     }
+}
+
+/// Families of faults that the figure of the claim's failed gate names.
+pub(crate) fn families_outside(figure: &str) -> Option<&str> {
+    figure.strip_prefix("outside the claim: ")
+}
+
+/// Whether the label of a message in a virtual world has only its size.
+pub(crate) fn is_unreadable(label: &str) -> bool {
+    label.split_once(' ').is_some_and(|(size, unit)| {
+        size.parse::<u64>().is_ok() && ["byte", "bytes"].contains(&unit)
+    })
+}
+
+/// Whether a health row only carries a fact for the first lines of a result, and checks nothing.
+pub(crate) fn is_of_headline(row: &Check) -> bool {
+    matches!(row.kind(), GateKind::Complaint | GateKind::OwnError | GateKind::ErrorRemedy)
+}
+
+/// Words of a crash's sentence before its complaint.
+pub(crate) const LOGGED: &str = ", and logged";
+
+/// Complaint in the sentence of a crashed run, without the words that differ between runs with the
+/// same crash. Empty for other runs.
+pub(crate) fn crash_pattern(line: &RunLine) -> String {
+    let complaint = line.sentence.split_once(LOGGED).map_or("", |it| it.1);
+    let complaint = complaint.rsplit_once(" (with ").map_or(complaint, |it| it.0);
+    let words = complaint.split(' ').filter(|it| !it.contains(|sign: char| sign.is_ascii_digit()));
+    words.take(PATTERN_WORDS_MAX).collect::<Vec<_>>().join(" ")
+}
+
+/// Beginning of the summary of `linearizable` if it counts several wrong keys.
+pub(crate) fn wrong_keys(summary: &str) -> Option<&str> {
+    summary.split_once(": ").map(|it| it.0).filter(|it| it.ends_with("keys are not linearizable"))
 }
 
 pub(crate) fn is_grade(row: &Check) -> bool {

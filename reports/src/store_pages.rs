@@ -8,6 +8,7 @@ mod catalog;
 mod comparison;
 mod filter;
 mod filter_form;
+mod findings;
 mod frame;
 mod nights;
 mod query;

@@ -77,6 +77,16 @@ pub(crate) fn shortened(text: &str, most: usize) -> String {
     out
 }
 
+/// Clean text with at most `each` characters of its start and of its end.
+pub(crate) fn both_ends(text: &str, each: usize) -> String {
+    let signs: Vec<char> = clean(text, text.len()).chars().collect();
+    if signs.len() <= 2 * each {
+        return String::from_iter(signs);
+    }
+    let (start, end) = (&signs[..each], &signs[signs.len() - each..]);
+    start.iter().chain(&['…']).chain(end).collect()
+}
+
 /// A line of a checker's explanation in the words of the reports: `process 3 at n1` becomes
 /// `client 3 via n1`. Quoted values stay as they are.
 pub(crate) fn with_clients(line: &str) -> String {
@@ -156,6 +166,12 @@ pub(crate) fn bounded_list(mut nodes: Vec<String>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_text_keeps_its_start_and_its_end() {
+        assert_eq!(both_ends(&format!("start {}fatal", "é ".repeat(5_000)), 5), "start…fatal");
+        assert_eq!(both_ends("short", 5), "short");
+    }
 
     #[test]
     fn processes_are_called_clients_outside_of_values() {

@@ -1,6 +1,6 @@
 //! The checker `pn-counter`: the final reads are possible sums of the adds.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::anomalies::WRONG_FINAL_COUNT;
 use tribunal_history::properties::PN_COUNTER;
@@ -18,6 +18,9 @@ use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
+
+/// Largest number of adds that a counterexample lists one by one.
+const ADDS_SHOWN_MAX: usize = 7;
 
 /// Checks the final reads of an eventually consistent counter. Each must be the sum of all
 /// acknowledged adds and of any subset of the adds of unknown outcome.
@@ -181,6 +184,26 @@ impl<'a> Adds<'a> {
     }
 }
 
+/// First two reads of one node between which its count fell; `None` if an add can explain that.
+fn first_fall(key_calls: KeyCalls<'_>) -> Result<Option<[usize; 2]>, UnknownReason> {
+    let (mut latest, mut fall) = (BTreeMap::new(), None);
+    for (position, call) in key_calls.calls.iter().enumerate() {
+        if call.function == Function::Add && delta(key_calls, call)? < 0 {
+            return Ok(None);
+        }
+        if call.function == Function::Read && is_ok(call) {
+            let seen = sum_read(key_calls, call)?;
+            if let Some((earlier, higher)) = latest.insert(call.node, (position, seen))
+                && seen < higher
+                && key_calls.calls[earlier].completed < call.invoked
+            {
+                fall = fall.or(Some([earlier, position]));
+            }
+        }
+    }
+    Ok(fall)
+}
+
 fn violation(
     key_calls: KeyCalls<'_>,
     read: usize,
@@ -190,9 +213,18 @@ fn violation(
     let seen = sum_read(key_calls, &key_calls.calls[read])?;
     let adds = key_calls.calls.iter().enumerate().rev();
     let adds = adds.filter(|(_, call)| call.function == Function::Add);
-    let proof = Proof::new(key_calls, read, adds.map(|(position, _)| position));
+    let adds: Vec<usize> = adds.map(|(position, _)| position).collect();
+    let are_many = adds.len() > ADDS_SHOWN_MAX;
+    let fall = if are_many { first_fall(key_calls)? } else { None };
+    let falling = fall.into_iter().flatten();
+    // Of many adds, only their sum says anything, and that the last one came before the read.
+    let most = 1 + if are_many { 1 + falling.clone().count() } else { ADDS_SHOWN_MAX };
+    let proof = Proof::showing(most, key_calls, read, falling.chain(adds));
     let name = proof.name(read);
-    let argument = vec![
+    let fall = fall.map(|it| it.map(|read| proof.name(read)));
+    let fall =
+        fall.map(|[high, low]| format!("no add is negative, yet {low} saw less than {high}"));
+    let argument = [
         format!("{name} is a final read, and began after the last add"),
         format!(
             "all acknowledged adds and any of those of unknown outcome make {}",
@@ -200,6 +232,7 @@ fn violation(
         ),
         format!("{name} saw {seen}"),
     ];
+    let argument = fall.into_iter().chain(argument).collect();
     Ok(KeyViolation {
         anomaly: WRONG_FINAL_COUNT,
         subject: String::new(),

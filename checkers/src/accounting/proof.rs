@@ -31,10 +31,20 @@ impl<'a> Proof<'a> {
         culprit: usize,
         others: impl IntoIterator<Item = usize>,
     ) -> Proof<'a> {
+        Proof::showing(SHOWN_MAX, key_calls, culprit, others)
+    }
+
+    /// As [`Proof::new`], and shows at most `most` calls.
+    pub(crate) fn showing(
+        most: usize,
+        key_calls: KeyCalls<'a>,
+        culprit: usize,
+        others: impl IntoIterator<Item = usize>,
+    ) -> Proof<'a> {
         let mut all = BTreeSet::from_iter([culprit]);
         let mut shown = vec![culprit];
         for other in others.into_iter().filter(|other| *other < key_calls.calls.len()) {
-            if all.insert(other) && shown.len() < SHOWN_MAX {
+            if all.insert(other) && shown.len() < most {
                 shown.push(other);
             }
         }

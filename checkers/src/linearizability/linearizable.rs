@@ -177,12 +177,12 @@ fn finding(
     let mut finding = verdicts.finding(LINEARIZABLE);
     // A failed certificate shows a defect of the checker, so the finding gets no
     // counterexample.
-    if explains
-        && !finding.is_defect()
-        && let Some((place, bad)) = verdicts.first_bad()
-        && let Some(ground) = &grounds[place]
-    {
-        judge.explain(bad, ground, &verdicts, &mut finding);
+    if explains && !finding.is_defect() {
+        let proven =
+            verdicts.keys().zip(&grounds).filter_map(|(key, it)| Some((key, it.as_ref()?)));
+        if let Some((bad, ground)) = proven.min_by_key(|(_, it)| model.end_of(&calls, it)) {
+            judge.explain(bad, ground, &verdicts, &mut finding);
+        }
     }
     finding
 }
@@ -310,6 +310,7 @@ impl Judge<'_> {
         };
         let caveats = caveats(explained.witness.core, explained.is_minimal, explained.confirmation);
         finding.at = explained.at;
+        finding.subject = verdicts.name(bad);
         finding.witness = Some(explained.witness);
         finding.anomaly = explained.class.to_owned();
         finding.summary = verdicts.invalid_summary(bad, explained.headline);

@@ -234,7 +234,7 @@ impl Notation for AppendList {
         let holds = self.describe_state(state, values);
         match output {
             Some(ListOutput::Elements(seen) | ListOutput::Kept(seen)) => {
-                format!("needs {}, but the state is {holds}", list_of(seen.iter(), values))
+                format!("saw {}, but the state is {holds}", list_of(seen.iter(), values))
             }
             _ => format!("cannot happen when the state is {holds}"),
         }

@@ -346,7 +346,7 @@ impl Notation for Cell {
                 format!("appends text, but the state is {holds}")
             }
             (WhyNot::OBSERVED, _, Some(CellOutput::Saw(seen) | CellOutput::Kept(seen))) => {
-                format!("needs {}, but the state is {holds}", seen.show(values))
+                format!("saw {}, but the state is {holds}", seen.show(values))
             }
             _ => format!("cannot happen when the state is {holds}"),
         }

@@ -206,10 +206,10 @@ impl Notation for FetchAndAdd {
     ) -> String {
         match output {
             Some(FetchAndAddOutput::Was(was)) => {
-                format!("needs {was}, but the state is {state}")
+                format!("saw {was}, but the state is {state}")
             }
             Some(FetchAndAddOutput::Reached(was)) => {
-                format!("needs {was}, but the state is {state} or more already")
+                format!("saw {was}, but the state is {state} or more already")
             }
             None => why.0.to_owned(),
         }

@@ -184,7 +184,9 @@ impl Judge<'_> {
             };
             let mut rest: Vec<_> = prefix.iter().filter(stays).cloned().collect();
             rest.iter_mut().filter(|it| it.begin < moment).for_each(Operation::weaken);
-            if self.is_legal(&late, &rest) == Some(false) {
+            // Reads that only contradict each other would seem to show a value from nowhere.
+            let changes = rest.iter().filter(|it| !visits.changes_nothing(it)).count();
+            if (changes > 1 || rest.len() == 1) && self.is_legal(&late, &rest) == Some(false) {
                 return Some((late, rest));
             }
         }

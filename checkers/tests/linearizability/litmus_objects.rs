@@ -284,7 +284,7 @@ fn long_lists_have_short_counterexamples() {
         "Then:",
         "  A ended 50.0 ms before B began, so A comes before B;",
         "  the furthest any order gets is A, then the state is [50];",
-        "  B needs [], but the state is [50];",
+        "  B saw [], but the state is [50];",
         "  so no order of these operations is legal: a contradiction",
     ];
     assert_eq!(words, expected);

@@ -6,7 +6,7 @@ mod short_help;
 mod sites;
 mod tips;
 
-pub(crate) use groups::command_groups;
+pub(crate) use groups::commands;
 pub(crate) use sites::{SiteArgs, Sites};
 
 use std::path::PathBuf;
@@ -35,18 +35,15 @@ use crate::serve::ServeArgs;
 use crate::watchdog::WatchdogArgs;
 
 const EXAMPLES: &str = "\x1b[1mExamples:\x1b[0m
-  tribunal run                                  test a Raft cluster with faults for 20 s
   tribunal demo                                 find and explain a planted bug
-  tribunal run --nemesis partition,clock --nodes 3 --time-limit 60s
-  tribunal hunt --system etcd --budget 10m      search for bugs without choosing faults
-  tribunal check store/latest                   check a run's history again, or another tool's
-  tribunal replay latest                        repeat a run, or measure how often it fails
-  tribunal explore                              model-check three Raft nodes within small bounds
-  tribunal list                                 list systems, workloads, models, bugs, runs";
+  tribunal run --system etcd                    test a real server with faults
+  tribunal new system mine                      describe your own system
+  tribunal hunt --system ./mine --budget 10m    search for bugs without choosing faults
+  tribunal help first-steps                     read the manual";
 
 const EXIT_CODES: &str = "\x1b[1mExit codes:\x1b[0m
-  0 valid   1 invalid   2 unknown   3 harness error   4 nothing ran   5 threshold missed
-  64 usage   65 unreadable history   69 environment   70 bug in tribunal   130 interrupted";
+  0 valid   1 invalid   2 unknown   3 error in the set-up or the harness   5 threshold missed
+  4 nothing ran   64 usage   65 unreadable history   69 environment   70 bug in tribunal   130 interrupted";
 
 /// Tests distributed systems: starts a cluster, injects faults, checks the recorded history.
 #[derive(Debug, Parser)]
@@ -69,7 +66,7 @@ pub(crate) struct Cli {
         display_order = 901
     )]
     pub format: Format,
-    /// Also print the checks that passed.
+    /// Also print the details of a result, and the checks that passed.
     #[arg(short, long, global = true, display_order = 902)]
     pub verbose: bool,
     /// Choice of the known findings.

@@ -1,6 +1,6 @@
 //! `tribunal run --runs N`: prints the result of a batch.
 
-use tribunal_reports::{Style, batch_markdown, batch_table};
+use tribunal_reports::batch_markdown;
 use tribunal_runner::unstable::{EndedBatch, Settings};
 
 use crate::args::{Cli, Format};
@@ -22,8 +22,7 @@ pub(crate) fn report(cli: &Cli, settings: &Settings, ended: &EndedBatch) -> Exit
 }
 
 fn print(cli: &Cli, ended: &EndedBatch) {
-    let style = Style { color: output::coloured() };
-    output::line(batch_table(&ended.batch, style).trim_end());
+    output::line(output::screen(cli).batch(&ended.batch).trim_end());
     output::line("");
     if ended.page.is_file() {
         output::line(format!("  page     {}", output::file_url(&ended.page)));

@@ -4,7 +4,6 @@ mod args;
 
 pub(crate) use args::HuntArgs;
 
-use tribunal_reports::Style;
 use tribunal_runner::unstable::{EndedHunt, hunt};
 
 use crate::args::{Cli, Format};
@@ -33,8 +32,12 @@ pub(crate) fn report(cli: &Cli, ended: &EndedHunt) -> Exit {
         output::json(&ended.report);
     } else {
         let link = |report: &str| output::file_url(&ended.store.join(report));
-        output::line(ended.report.terminal(Style { color: output::coloured() }, &link));
+        output::line(ended.report.on_screen(output::screen(cli), &link).trim_end());
+        output::line("");
         output::line(format!("  page     {}", output::file_url(&ended.page)));
+        if let Some(advice) = ended.report.next_step() {
+            output::line(output::screen(cli).fact("next", advice).trim_end());
+        }
     }
     ended.failures.iter().for_each(output::failure);
     ci::summarise(&ended.report.markdown());

@@ -10,20 +10,21 @@ mod page;
 mod terminal;
 
 pub(crate) use man_pages::{ManArgs, man};
+pub(crate) use terminal::width;
 
 use clap::CommandFactory;
 use tribunal_runner::unstable::suggest;
 
 use self::block::Block;
 use self::page::{PAGES, Page};
-use crate::args::{Cli, command_groups};
+use crate::args::{Cli, commands};
 use crate::exit::{Exit, Failure};
 
 /// Flags of `help`.
 #[derive(Debug, clap::Args)]
 #[command(
     before_help = "\x1b[1mExamples:\x1b[0m
-  tribunal help                                 list commands and topics
+  tribunal help                                 list the topics
   tribunal help own-system                      show a page
   tribunal help faults clocks                   show one section of it
   tribunal help docs/ci.md                      show a page that a message names
@@ -59,8 +60,8 @@ pub(crate) fn help(args: &HelpArgs) -> Result<Exit, Failure> {
 /// Names that `help` accepts, each with a description: the pages, then the other commands.
 pub(crate) fn topics() -> Vec<(String, String)> {
     let mut topics: Vec<_> = PAGES.iter().map(entry).collect();
-    let commands = command_groups(&Cli::command()).into_iter().flat_map(|(_, group)| group);
-    topics.extend(commands.filter(|(name, _)| Page::find(name).is_none()));
+    let commands = commands(&Cli::command());
+    topics.extend(commands.into_iter().filter(|(name, _)| Page::find(name).is_none()));
     topics
 }
 
@@ -68,20 +69,20 @@ fn entry(page: &Page) -> (String, String) {
     (page.topic().to_owned(), page.title().to_owned())
 }
 
-/// List of all commands and topics.
+/// List of the topics. The pages of design are left to their own list.
 fn contents(width: usize) -> String {
     let table = |first: &str, second: &str, rows: Vec<(String, String)>| {
         let rows = [(first.to_owned(), second.to_owned())].into_iter().chain(rows);
         Block::Table { rows: rows.map(|row| vec![row.0, row.1]).collect(), right: Vec::new() }
     };
-    let usage = "`tribunal help TOPIC` shows a page of the manual, and `tribunal help COMMAND` \
-                 the flags of a command. Begin with `tribunal help first-steps`.";
-    let groups = command_groups(&Cli::command());
-    let mut blocks = Vec::from(groups.map(|(title, commands)| table(title, "Effect", commands)));
-    blocks.extend(
-        contents::parts()
-            .map(|(title, pages)| table(title, "Page", pages.into_iter().map(entry).collect())),
-    );
+    let usage = "`tribunal help TOPIC` shows a page of the manual, `tribunal help COMMAND` the \
+                 flags of a command, and `tribunal --help` the commands. Begin with `tribunal help \
+                 first-steps`.";
+    let mut blocks = Vec::new();
+    for (title, pages) in contents::parts() {
+        let pages = pages.into_iter().filter(|it| !it.topic().starts_with("design/"));
+        blocks.push(table(title, "Page", pages.map(entry).collect()));
+    }
     blocks.push(Block::Paragraph(usage.to_owned()));
     layout::render(&blocks, width, &|_| None)
 }

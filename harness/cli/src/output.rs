@@ -12,7 +12,7 @@ use anstream::AutoStream;
 use anstream::stream::{AsLockedWrite, RawStream};
 use serde::Serialize;
 use tribunal_history::{Record, Trial};
-use tribunal_reports::{Style, brief_terminal, terminal};
+use tribunal_reports::{NextStep, Screen, Style};
 use tribunal_runner::unstable::{quoted, without_controls};
 
 use crate::args::Cli;
@@ -23,10 +23,21 @@ use crate::progress::above_bar;
 /// output.
 static WRITE_ERROR: OnceLock<String> = OnceLock::new();
 
-/// Prints the verdict of a run and its cause; with `--verbose` also the checks that passed.
+/// Prints the verdict of a run and its evidence; with `--verbose` also the details.
 pub(crate) fn result(cli: &Cli, trial: &Trial, record: &Record) {
-    let render = if cli.verbose { terminal } else { brief_terminal };
-    line(render(trial, record, Style { color: coloured() }).trim_end());
+    line(screen(cli).run(trial, record).trim_end());
+}
+
+/// Standard output, as results are laid out for it.
+pub(crate) fn screen(cli: &Cli) -> Screen {
+    let width = io::stdout().is_terminal().then(crate::manual::width);
+    Screen { style: Style { color: coloured() }, width, is_verbose: cli.verbose }
+}
+
+/// Prints the suggested next step.
+pub(crate) fn next(cli: &Cli, NextStep { text, is_command }: &NextStep) {
+    let fact = if *is_command { Screen::whole_fact } else { Screen::fact };
+    line(fact(screen(cli), "next", text).trim_end());
 }
 
 /// Prints a line of the result.

@@ -52,6 +52,12 @@ pub struct MissingSync {
     pub kept: String,
 }
 
+impl Discarded {
+    /// Value of [`Discarded::change`] if a file keeps its length, but loses its last bytes.
+    #[doc(hidden)]
+    pub const ZEROS_AT_END: &str = "its end is now zeros";
+}
+
 /// Loss of one file or directory in a power cut.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Discarded {

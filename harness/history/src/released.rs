@@ -3,6 +3,7 @@
 //! Released types cannot grow, so later facts travel in their names, texts and numbers. Only this
 //! module knows these encodings.
 
+pub(crate) mod commands;
 pub(crate) mod cycle_edge;
 pub(crate) mod exit_text;
 pub(crate) mod fault;

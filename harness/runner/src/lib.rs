@@ -36,7 +36,6 @@ mod mutation_tests;
 mod mutator;
 mod observer;
 mod one_run;
-mod passwords;
 mod released;
 mod spelling;
 mod test;

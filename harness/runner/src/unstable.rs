@@ -16,7 +16,7 @@ pub use crate::one_run::clusters::kubernetes::kubernetes_failure;
 pub use crate::one_run::context::Context;
 pub use crate::one_run::history_export::Export;
 pub use crate::one_run::known::{KnownEntry, KnownFindings};
-pub use crate::one_run::next_steps::{bug_flags, next_step};
+pub use crate::one_run::next_steps::bug_flags;
 pub use crate::one_run::plan::{
     NeededSystem, PreparedTest, isolation_levels, prepare, served_by, spec, spec_for_any_folder,
 };
@@ -83,7 +83,7 @@ pub mod keys {
 
 /// Search for passwords in text.
 pub mod passwords {
-    pub use crate::passwords::{WORD_END, find_passwords, is_secret_name};
+    pub use tribunal_reports::passwords::{WORD_END, find_passwords, is_secret_name};
 }
 
 /// Files with settings.

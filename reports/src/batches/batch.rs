@@ -153,8 +153,9 @@ impl Tally {
         }
     }
 
-    /// Summary as a sentence without full stop.
-    fn sentence(&self) -> String {
+    /// Summary as a sentence without full stop. `has_expected` says that the claim allowed a
+    /// violation.
+    fn sentence(&self, has_expected: bool) -> String {
         let runs = counted(self.runs, "run", "runs");
         let mut sentence = match (self.runs, self.invalid) {
             (0, _) => return "No run is recorded".into(),
@@ -162,6 +163,7 @@ impl Tally {
             (_, 0) if self.violated > 0 => {
                 format!("{} of {runs} found an unconfirmed violation", self.violated)
             }
+            (_, 0) if has_expected => format!("No unexpected violation found in {runs}"),
             (_, 0) => format!("No violation found in {runs}"),
             (_, invalid) => format!("{invalid} of {runs} found a violation"),
         };
@@ -171,7 +173,7 @@ impl Tally {
             some => sentence.push_str(&format!(", {some} of them only known ones")),
         }
         if self.harness > 0 {
-            sentence.push_str(&format!("; the harness broke in {}", self.harness));
+            sentence.push_str(&format!("; {} ended with an error", self.harness));
         }
         if self.unknown > 0 {
             let verb = if self.unknown == 1 { "is" } else { "are" };
@@ -227,7 +229,8 @@ impl Batch {
         };
         let missed = self.missed_thresholds().next();
         let missed = missed.map(|(name, _)| format!("; missed {}", clean(&name, 200)));
-        format!("{untested}{}{}", tally.sentence(), missed.unwrap_or_default())
+        let has_expected = !self.expected.is_empty();
+        format!("{untested}{}{}", tally.sentence(has_expected), missed.unwrap_or_default())
     }
 
     /// Whether no run is conclusive.

@@ -281,8 +281,7 @@ fn failures(line: &RunLine) -> Vec<(ShownStatus, GroupKey)> {
         (shown_status, (shown_status.severity(), subject(line), kind, error))
     };
     let status = ShownStatus::Status(failing_status(line));
-    let own =
-        (status != ShownStatus::PASSED).then(|| group(status, kind(line), harness_error(line)));
+    let own = (status != ShownStatus::PASSED).then(|| group(status, kind(line), error_text(line)));
     let thresholds: BTreeSet<_> = missed(line).map(|(name, _)| clean(name, 100)).collect();
     let thresholds = thresholds.into_iter().map(|it| group(ShownStatus::Missed, it, String::new()));
     own.into_iter().chain(thresholds).collect()
@@ -309,10 +308,10 @@ fn subject(line: &RunLine) -> Subject {
 }
 
 /// Error text of a run whose harness failed. Digits are left out, because they differ between runs
-/// with the same error. Empty for other runs.
-fn harness_error(line: &RunLine) -> String {
+/// with the same error. For other runs it is the complaint of their crash, if they have one.
+fn error_text(line: &RunLine) -> String {
     if failing_status(line) != RunStatus::HarnessError {
-        return String::new();
+        return crate::released::crash_pattern(line);
     }
     clean(&line.sentence, 200).split(|c: char| c.is_ascii_digit()).collect()
 }

@@ -1,6 +1,7 @@
 //! Many runs as a table for a terminal.
 
-use crate::Style;
+use tribunal_history::{Check, GateKind};
+
 use crate::batches::batch::{Batch, BatchRun, length, operations};
 use crate::batches::figures::{FIGURES, figures};
 use crate::batches::groups::Group;
@@ -9,6 +10,7 @@ use crate::batches::shown_status::{ShownStatus, reason};
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, shortened, thousands};
 use crate::text_table::{align, paint_verdict, push_row};
+use crate::{Screen, Style};
 
 /// Maximum number of runs in a batch whose table shows all of them.
 const ALL_MAX: usize = 50;
@@ -16,16 +18,12 @@ const ALL_MAX: usize = 50;
 const ROWS_MAX: usize = 100;
 /// Maximum number of seeds in the line about other runs that failed in the same way.
 const SEEDS_MAX: usize = 10;
-/// Maximum length of the last column, in characters.
-const WHAT_MAX: usize = 70;
 /// Maximum length of the sentence below a row, in characters.
-const SENTENCE_MAX: usize = 300;
+const SENTENCE_MAX: usize = 500;
 
 /// Row of the table.
 struct Row<'a> {
     run: &'a BatchRun,
-    /// Text of the last column.
-    what: String,
     /// Lines below the row.
     below: Vec<String>,
 }
@@ -35,14 +33,25 @@ struct Row<'a> {
 /// seeds, the rate and the shrunk example. A batch of at most 50 runs also shows the runs that
 /// passed. A campaign has a row for each combination instead.
 pub fn batch_table(batch: &Batch, style: Style) -> String {
-    let tally = batch.tally();
+    Screen::file(style, true).batch(batch)
+}
+
+impl Screen {
+    /// As [`batch_table`]. Beside a violation, the gates that passed are details.
+    pub fn batch(self, batch: &Batch) -> String {
+        table(batch, self)
+    }
+}
+
+fn table(batch: &Batch, screen: Screen) -> String {
+    let (tally, style) = (batch.tally(), screen.style);
     let shown_status = batch.shown_status();
     let word = style.paint(shown_status.class(), shown_status.word());
     let mut out = format!("{word}  {}\n\n", style.paint("strong", &clean(&batch.title, 200)));
-    out.push_str(&format!("  {}: {}\n\n", batch.headline(), tally.effort()));
+    out += &(screen.lines("  ", &format!("{}: {}", batch.headline(), tally.effort())) + "\n");
     if !batch.parts.is_empty() {
         push_parts(&mut out, &batch.parts, style);
-        push_remarks(&mut out, batch);
+        push_remarks(&mut out, batch, screen);
         return out;
     }
     let (groups, runs) = (batch.groups(), batch.tested());
@@ -50,10 +59,10 @@ pub fn batch_table(batch: &Batch, style: Style) -> String {
     let passed = runs.iter().filter(|run| ShownStatus::of_line(&run.line) == ShownStatus::PASSED);
     let (shown, hidden) =
         if runs.len() <= ALL_MAX { (ALL_MAX, 0) } else { (0, passed.clone().count()) };
-    let passed = passed.take(shown).map(|run| Row { run, what: String::new(), below: Vec::new() });
+    let passed = passed.take(shown).map(|run| Row { run, below: Vec::new() });
     let rows: Vec<Row<'_>> = failed.chain(passed).collect();
     if !rows.is_empty() {
-        push_table(&mut out, &rows[..rows.len().min(ROWS_MAX)], style);
+        push_table(&mut out, &rows[..rows.len().min(ROWS_MAX)], screen);
     }
     let omitted = hidden as u64 + batch.passed.runs;
     if omitted > 0 {
@@ -63,7 +72,10 @@ pub fn batch_table(batch: &Batch, style: Style) -> String {
     if rows.len() > ROWS_MAX {
         out.push_str(&format!("  (not shown: {} more rows)\n", rows.len() - ROWS_MAX));
     }
-    for row in batch.coverage.iter().take(ROWS_MAX) {
+    let is_brief = !screen.is_verbose && tally.invalid > 0;
+    let is_shown =
+        |row: &&Check| !is_brief || row.has_failed() || row.kind() == GateKind::AssertionNote;
+    for row in batch.coverage.iter().filter(is_shown).take(ROWS_MAX) {
         let failed = row.passed == Some(false);
         let run_status = if failed { RunStatus::Unknown } else { RunStatus::Valid };
         let mark = if row.passed.is_some() { run_status.mark() } else { "·" };
@@ -72,20 +84,18 @@ pub fn batch_table(batch: &Batch, style: Style) -> String {
             text.push_str(&format!(": {}", clean(&row.remedy, 200)));
         }
         let class = if failed { run_status.class() } else { "" };
-        out.push_str(&format!("  {}\n", style.paint(class, &text)));
+        out += &screen.painted(class, "  ", &text);
     }
-    push_remarks(&mut out, batch);
+    push_remarks(&mut out, batch, screen);
     out
 }
 
-fn push_remarks(out: &mut String, batch: &Batch) {
-    for remark in batch.remarks() {
-        out.push_str(&format!("  ({remark})\n"));
-    }
+fn push_remarks(out: &mut String, batch: &Batch, screen: Screen) {
+    out.extend(batch.remarks().iter().map(|it| screen.lines("  ", &format!("({it})"))));
 }
 
-/// Row of a group's smallest run, with its whole sentence if the column cuts it, the other seeds,
-/// the rate and the shrunk example below it.
+/// Row of a group's smallest run, with its sentence, the other seeds, the rate and the shrunk
+/// example below it.
 fn group_row<'a>(group: &Group<'a>) -> Row<'a> {
     let count = group.runs.len();
     let others = (count > 1).then(|| {
@@ -102,41 +112,36 @@ fn group_row<'a>(group: &Group<'a>) -> Row<'a> {
         .map(|run| format!("shrunk to {}: run {}", group.size(), clean(&run.line.run_id, 100)));
     let run = group.runs[0];
     let what = if group.shrunk.is_some() { reason(&run.line) } else { group.sentence() };
-    // The column cuts a long sentence before its anomaly and its fault.
-    let whole = (what.chars().count() > WHAT_MAX).then(|| clean(&what, SENTENCE_MAX));
-    Row { run, what, below: whole.into_iter().chain(others).chain(rate).chain(shrunk).collect() }
+    let what = Some(clean(&what, SENTENCE_MAX));
+    Row { run, below: what.into_iter().chain(others).chain(rate).chain(shrunk).collect() }
 }
 
 /// Appends the rows, each followed by its further lines.
-fn push_table(out: &mut String, runs: &[Row<'_>], style: Style) {
+fn push_table(out: &mut String, runs: &[Row<'_>], screen: Screen) {
     let titles = FIGURES.iter().map(|figure| figure.title.to_lowercase());
-    let head = whole_row(["seed", "verdict"].map(str::to_owned), titles, "what".to_owned());
+    let head = whole_row(["seed", "verdict"].map(str::to_owned), titles);
     let mut rows = vec![head];
     rows.extend(runs.iter().map(row));
     align(&mut rows, 2..2 + FIGURES.len());
     push_row(out, &rows[0]);
     for (cells, row) in rows[1..].iter_mut().zip(runs) {
-        paint_verdict(&mut cells[1], ShownStatus::of_line(&row.run.line).class(), style);
+        paint_verdict(&mut cells[1], ShownStatus::of_line(&row.run.line).class(), screen.style);
         push_row(out, cells);
         for line in &row.below {
-            out.push_str(&format!("    {}\n", style.paint("dim", line)));
+            out.push_str(&screen.lines("    ", line));
         }
     }
 }
 
-fn whole_row(
-    first: [String; 2],
-    figures: impl Iterator<Item = String>,
-    last: String,
-) -> Vec<String> {
-    first.into_iter().chain(figures).chain([last]).collect()
+fn whole_row(first: [String; 2], figures: impl Iterator<Item = String>) -> Vec<String> {
+    first.into_iter().chain(figures).collect()
 }
 
-fn row(Row { run, what, .. }: &Row<'_>) -> Vec<String> {
+fn row(Row { run, .. }: &Row<'_>) -> Vec<String> {
     let line = &run.line;
     let shown_status = ShownStatus::of_line(line);
     let first = [line.seed.to_string(), format!("{} {}", shown_status.mark(), shown_status.word())];
-    whole_row(first, figures(line), shortened(&clean(what, WHAT_MAX), WHAT_MAX))
+    whole_row(first, figures(line))
 }
 
 /// One line about a run, for progress output.

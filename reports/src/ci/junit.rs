@@ -19,10 +19,11 @@ use crate::batches::shown_status::ShownStatus;
 use crate::faults::view::fault_views;
 use crate::figures::run_line::{finding, gate, harness, slug};
 use crate::known::{self, LISTED_MAX, ListedFinding, Novelty};
-use crate::released::{is_grade, missed};
+use crate::released::{is_grade, is_of_headline, missed};
 use crate::run::status::RunStatus;
-use crate::run::summary::{Summary, worst};
+use crate::run::summary::{Summary, are_gates_meant, worst};
 use crate::text::clean;
+use crate::{Screen, Style, next_step};
 
 /// Maximum number of test cases for one run.
 const CASES_MAX: usize = 64;
@@ -75,23 +76,45 @@ fn run_suite(trial: &Trial, record: &Record) -> TestSuite {
         property(&mut suite, "expected violation", &format!("{}: {reason}", finding.summary));
     }
     known::sentences(trial).for_each(|it| property(&mut suite, "finding", &it));
-    let worst_finding = worst(trial);
+    let summary = Summary::new(trial, record, &fault_views(trial, record));
+    let worst_finding = worst(trial).filter(|_| summary.run_status == RunStatus::Invalid);
+    let is_doubted = summary.run_status == RunStatus::Unknown;
+    // The case that decides the verdict tells what the terminal does.
+    let told = |point: Point, details: Vec<String>| {
+        let blocks = Screen::file(Style::PLAIN, false).brief(&summary).concat();
+        let next = format!("  next     {}", next_step(trial).text);
+        let lines = blocks.lines().map(str::to_owned).chain([next, String::new()]).chain(details);
+        case(&class, &Point { words: summary.line(trial), ..point }, &lines.collect::<Vec<_>>())
+    };
     let mut cases: Vec<TestCase> = trial
         .findings
         .iter()
         .map(|it| {
             let is_worst = worst_finding.is_some_and(|worst| std::ptr::eq(worst, it));
-            let case = case(&class, &finding(it), &explanation(trial, it, is_worst));
+            let details = explanation(trial, it);
+            let case = match is_worst {
+                true => told(finding(it), details),
+                false if it.verdict == Verdict::Invalid && is_doubted => {
+                    let point = finding(it);
+                    let words = format!("{}; that proves no bug here", point.words);
+                    case(&class, &Point { words, ..point }, &details)
+                }
+                false => case(&class, &finding(it), &details),
+            };
             if is_known(it) { skipped(case, KNOWN) } else { case }
         })
         .collect();
-    cases.extend(trial.gates.iter().map(|check| case(&class, &gate(check), &repeat(trial))));
-    let rows = trial.health.iter().filter(|it| !is_grade(it) && !is_of_comparison(&it.name));
+    let gates = trial.gates.iter().filter(|_| are_gates_meant(trial));
+    cases.extend(gates.map(|check| case(&class, &gate(check), &repeat(trial))));
+    let rows = trial.health.iter().filter(|it| !is_grade(it) && !is_of_headline(it));
+    let rows = rows.filter(|it| !is_of_comparison(&it.name));
     cases.extend(rows.map(|check| health(&class, check)));
-    cases.extend(harness(trial).map(|point| case(&class, &point, &repeat(trial))));
+    cases.extend(harness(trial).map(|point| match summary.run_status {
+        RunStatus::HarnessError => told(point, repeat(trial)),
+        _ => case(&class, &point, &repeat(trial)),
+    }));
     let is_known = trial.findings.iter().any(is_known) && trial.state == RunState::Finished;
     if !cases.iter().any(fails) && !is_known && RunStatus::of(trial) != RunStatus::Valid {
-        let summary = Summary::new(trial, record, &fault_views(trial, record));
         cases.push(undecided(&class, &summary.sentence, &repeat(trial)));
     }
     for check in &trial.thresholds {
@@ -381,9 +404,8 @@ fn undecided(class: &str, sentence: &str, lines: &[String]) -> TestCase {
     case(class, &point, lines)
 }
 
-fn explanation(trial: &Trial, finding: &Finding, is_worst: bool) -> Vec<String> {
-    let witness = finding.witness.as_ref().filter(|_| is_worst);
-    let words = witness.map(|witness| witness.words.clone()).unwrap_or_default();
+fn explanation(trial: &Trial, finding: &Finding) -> Vec<String> {
+    let words = finding.witness.as_ref().map(|witness| witness.words.clone()).unwrap_or_default();
     [words, finding.details.clone(), repeat(trial)].concat()
 }
 

@@ -4,10 +4,11 @@
 //! matters if it was in force while the violation came about, for more than a moment. Those during
 //! the operations of the counterexample come first, and bystanders and mild ones last.
 
+use tribunal_history::anomalies::{LOST_ELEMENT, LOST_WRITE};
 use tribunal_history::extent::culprit;
 use tribunal_history::{
-    DiskFault, FaultFamily, FaultKind, Finding, History, LinkFault, Nanos, NodeId, Removed, Trial,
-    Witness,
+    DiskFault, EventKindName, FaultFamily, FaultKind, Finding, History, LinkFault, Nanos, NodeId,
+    Removed, Trial, Witness,
 };
 
 use crate::faults::sides;
@@ -41,7 +42,7 @@ pub(crate) struct RelevantFaults<'a, 'b> {
 }
 
 impl<'a, 'b> RelevantFaults<'a, 'b> {
-    /// Faults that a headline may name: a mild one only after an experiment, and a bystander also
+    /// Faults that a story may tell: a mild one only after an experiment, and a bystander also
     /// if there is no other.
     pub(crate) fn suspects(&self) -> impl Iterator<Item = &'a FaultView<'b>> {
         self.faults.iter().copied().take(self.suspected)
@@ -104,7 +105,15 @@ pub(crate) fn relevant_faults<'a, 'b>(
     let interval = at.map(|at| {
         (hidden_beginning(finding, history).unwrap_or(at).min(beginning(finding, at)), at)
     });
-    let is_timely = |fault: &FaultView<'_>| interval.is_some_and(|it| acts_within(fault, it));
+    // An operation that failed and still had an effect went wrong long before a read shows it.
+    let failed = finding.witness.iter().flat_map(|it| &it.operations);
+    let failed = failed.filter(|it| it.outcome == EventKindName::Fail).map(|it| it.invoked).min();
+    let precedes_failure = |fault: &FaultView<'_>| {
+        failed.is_some_and(|at| acts_within(fault, (at.since(LOOK_BACK), at)))
+    };
+    let is_timely = |fault: &FaultView<'_>| {
+        interval.is_some_and(|it| acts_within(fault, it)) || precedes_failure(fault)
+    };
     let mut chosen: Vec<_> = faults.iter().filter(|it| stays(it) == Some(false)).collect();
     let evidence = if chosen.is_empty() { Evidence::Time } else { Evidence::Needed };
     if chosen.is_empty() {
@@ -117,7 +126,9 @@ pub(crate) fn relevant_faults<'a, 'b>(
         };
         nodes.iter().any(|node| stance(*node).is_some())
     };
-    let is_met = |fault: &FaultView<'_>| !operations_during(fault, finding).is_empty();
+    let is_met = |fault: &FaultView<'_>| {
+        !operations_during(fault, finding).is_empty() || precedes_failure(fault)
+    };
     let operations = finding.witness.iter().flat_map(|it| &it.operations).take(OPERATIONS_MAX);
     let involved: Vec<NodeId> =
         operations.flat_map(|it| [it.node, Answer::of(it, history).node]).flatten().collect();
@@ -128,11 +139,24 @@ pub(crate) fn relevant_faults<'a, 'b>(
             && !touches(fault, &involved)
             && fault.ended.is_some_and(|ended| Some(ended) < still_right)
     };
+    // A change is lost because of what happened to its node, however late a read shows that.
+    let is_loss = [LOST_WRITE, LOST_ELEMENT].contains(&finding.anomaly.as_str());
+    let change = finding.witness.as_ref().and_then(|it| it.operations.first()).filter(|_| is_loss);
+    let meets_change = |fault: &FaultView<'_>| {
+        change.is_some_and(|it| fault.acts_during(it) && touches(fault, it.node.as_slice()))
+    };
     chosen.sort_by_cached_key(|it| {
         let class = (is_timely(it), !is_mild(it), !is_bystander(it));
         // A power cut that discarded nothing has still ended a process.
         let may_discard = Unsynced::of(it.record) != Unsynced::Nothing;
-        std::cmp::Reverse((class, may_discard, is_met(it), touches(it, nodes), it.began))
+        std::cmp::Reverse((
+            class,
+            may_discard,
+            meets_change(it),
+            is_met(it),
+            touches(it, nodes),
+            it.began,
+        ))
     });
     let is_suspect = |it: &FaultView<'_>| {
         evidence == Evidence::Needed
@@ -177,7 +201,7 @@ pub(crate) fn operations_during(fault: &FaultView<'_>, finding: &Finding) -> Vec
 fn acts_within(fault: &FaultView<'_>, (from, to): (Nanos, Nanos)) -> bool {
     let Some(began) = fault.began.filter(|began| fault.acts_at(*began)) else { return false };
     let is_old_enough = began + if fault.acts_at_once { Nanos::ZERO } else { MOMENT } <= to;
-    fault.record.effective != Some(false)
+    (fault.record.effective != Some(false) || fault.record.has_acted())
         && is_old_enough
         && fault.ended.is_none_or(|ended| ended >= from)
 }

@@ -212,14 +212,6 @@ impl Partitions {
         if during.ok == 0 && totals.outside.ok == 0 {
             return None;
         }
-        let sides = [
-            ("the majority", totals.majority),
-            ("the minority", totals.minority),
-            ("partly connected nodes", totals.other),
-        ];
-        let sides = sides.iter().filter(|(_, served)| served.invoked > 0);
-        let shares: Vec<_> =
-            sides.map(|(name, it)| format!("{} on {name}", percent(*it))).collect();
         let stale = match (during.reads, during.stale) {
             _ if !with_staleness => String::new(),
             (0, _) => String::new(),
@@ -235,7 +227,7 @@ impl Partitions {
             (given_up, _) => (given_up, String::new()),
         };
         let (partitions, shares) =
-            (counted(totals.partitions, "partition", "partitions"), shares.join(", "));
+            (counted(totals.partitions, "partition", "partitions"), self.shares());
         if self.has_other_suspect && totals.violations > 0 && during.stale == 0 {
             return Some(format!("During {partitions} the system served {shares}{but}."));
         }
@@ -243,6 +235,25 @@ impl Partitions {
         Some(format!(
             "During {partitions} the system gave up {given_up}: it served {shares}{but}{stale}."
         ))
+    }
+
+    /// Text such as `98 % on the majority, 1 % on the minority during 2 partitions`.
+    pub(crate) fn service(&self) -> Option<String> {
+        self.sentence(false)?;
+        let partitions = counted(self.totals.partitions, "partition", "partitions");
+        let but = self.unserved.as_ref().map(|it| format!(", but nothing on a side of {it}"));
+        Some(format!("{} during {partitions}{}", self.shares(), but.unwrap_or_default()))
+    }
+
+    fn shares(&self) -> String {
+        let sides = [
+            ("the majority", self.totals.majority),
+            ("the minority", self.totals.minority),
+            ("partly connected nodes", self.totals.other),
+        ];
+        let sides = sides.iter().filter(|(_, served)| served.invoked > 0);
+        let shares = sides.map(|(name, it)| format!("{} on {name}", percent(*it)));
+        shares.collect::<Vec<_>>().join(", ")
     }
 }
 

@@ -9,8 +9,7 @@ use crate::faults::view::{Fate, fault_views};
 use crate::figures::dropped;
 use crate::figures::run_figures::run_figures;
 use crate::released::missed_entry;
-use crate::run::status::RunStatus;
-use crate::run::summary::{Summary, worst};
+use crate::run::summary::{Summary, are_gates_meant, worst};
 use crate::text::{clean, with_clients};
 
 /// Maximum number of checkers and gates in a line.
@@ -87,7 +86,7 @@ pub fn run_line(trial: &Trial, record: &Record, ending: Ending) -> RunLine {
         info: count(EventKind::Info),
         faults_planned: plan.schedule.faults.len() as u64,
         faults_installed: installed as u64,
-        sentence: sentence(trial, summary),
+        sentence: sentence(trial, &summary),
         points: points(trial),
         words: describe(trial),
         repeat: clean(&ending.repeat, COMMAND_MAX),
@@ -106,20 +105,17 @@ fn missed_thresholds(trial: &Trial) -> Vec<String> {
     missed.take(THRESHOLDS_MAX).map(words).collect()
 }
 
-/// Headline of the run. For a harness error, the headline is the error itself, which the report's
-/// headline does not contain. For an interrupted run, the headline begins with this fact, because
-/// the figures then mean less.
-fn sentence(trial: &Trial, summary: Summary) -> String {
-    match (summary.run_status, &trial.harness_error) {
-        (RunStatus::HarnessError, Some(error)) => clean(error, SENTENCE_MAX),
-        _ if trial.state == RunState::Interrupted => format!("interrupted: {}", summary.sentence),
-        _ => summary.sentence,
-    }
+/// Headline of the run. For an interrupted run it begins with this fact, because the figures then
+/// mean less.
+fn sentence(trial: &Trial, summary: &Summary) -> String {
+    let line = clean(&summary.line(trial), 2 * SENTENCE_MAX);
+    if trial.state == RunState::Interrupted { format!("interrupted: {line}") } else { line }
 }
 
 fn points(trial: &Trial) -> Vec<Point> {
     let findings = trial.findings.iter().map(finding);
-    let gates = trial.gates.iter().filter(|gate| gate.passed == Some(false)).map(gate);
+    let gates =
+        trial.gates.iter().filter(|gate| gate.has_failed() && are_gates_meant(trial)).map(gate);
     let mut points: Vec<Point> = findings.chain(gates).chain(harness(trial)).collect();
     // The sort is stable, so points with equal verdicts stay in the order of the checkers.
     points.sort_by_key(|point| std::cmp::Reverse(point.verdict));

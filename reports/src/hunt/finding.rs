@@ -183,6 +183,21 @@ impl HuntFinding {
         known.filter(|(_, text)| !text.is_empty()).collect()
     }
 
+    /// Those of the facts that say what happened, and under which faults.
+    pub(super) fn first_facts(&self) -> Vec<(&'static str, String)> {
+        let is_shown = |(label, _): &(&str, String)| match *label {
+            "also" | "workload" | "shrunk" | "hits" => false,
+            "virtual" => self.repeats_exactly == Some(false),
+            _ => true,
+        };
+        self.facts(0).into_iter().filter(is_shown).collect()
+    }
+
+    /// Its kind without the checker.
+    pub(super) fn anomaly(&self) -> String {
+        clean(self.kind.split_once(": ").map_or(&self.kind, |it| it.1), 80)
+    }
+
     pub(super) fn test(&self) -> String {
         clean(&self.command, 2_000)
     }

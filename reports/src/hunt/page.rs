@@ -27,6 +27,8 @@ struct Page {
     title: String,
     headline: String,
     sentences: Vec<String>,
+    /// Sentences about the search, if findings come first.
+    remarks: Vec<String>,
     listed: Vec<[String; 6]>,
     cards: Vec<Card>,
     plot: String,
@@ -83,6 +85,11 @@ impl HuntReport {
             command: ("repeat it", clean(&line.repeat, 2_000)),
         });
         let style = format!("{STYLE}{OWN_STYLE}");
+        let (remarks, later) = match self.next_step() {
+            Some(_) => (self.warnings(), self.remarks()),
+            None => (self.remarks(), Vec::new()),
+        };
+        let first = [vec![self.effort()], self.untested(), self.lacks(), remarks].concat();
         let page = Page {
             policy: policy(SCRIPT, &style),
             style,
@@ -90,12 +97,8 @@ impl HuntReport {
             status: self.run_status(),
             title: clean(&self.title, 200),
             headline: self.headline(),
-            sentences: [self.effort()]
-                .iter()
-                .chain(&self.untested())
-                .chain(&self.remarks())
-                .map(|it| capitalised(it))
-                .collect(),
+            sentences: first.iter().map(|it| capitalised(it)).collect(),
+            remarks: later.iter().map(|it| capitalised(it)).collect(),
             cards: self.shown_findings().into_iter().map(of_finding).chain(others).collect(),
             listed: self.listed.iter().take(LISTED_MAX).map(listed_row).collect(),
             plot: plot(&self.nights),

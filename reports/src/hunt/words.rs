@@ -3,18 +3,20 @@
 use tribunal_history::Status;
 
 use super::finding::what_happened;
-use super::{HuntFinding, HuntReport, Night, NotReached, ProgramReach, time};
-use crate::Style;
+use super::{FindingState, HuntFinding, HuntReport, Night, NotReached, ProgramReach, time};
 use crate::batches::batch::length;
 use crate::batches::markdown::push_coverage;
 use crate::ci::annotations::{ERRORS_MAX, error};
 use crate::known::{LISTED_MAX, ListedFinding, Novelty};
 use crate::run::markdown::{escaped, fenced};
 use crate::run::status::RunStatus;
-use crate::text::{capitalised, clean, counted, thousands};
+use crate::text::{capitalised, clean, counted, listed, thousands};
+use crate::{Screen, Style};
 
 /// Largest number of findings, of remarks, and of rows of a table that an output shows.
 pub(super) const ITEMS_MAX: usize = 60;
+/// Largest number of anomalies in a headline.
+const NAMED_MAX: usize = 3;
 
 impl HuntReport {
     /// Short line about a hunt that is running.
@@ -26,47 +28,57 @@ impl HuntReport {
 
     /// Text for a terminal. `link` gives the address of a report from its stored path.
     pub fn terminal(&self, style: Style, link: &dyn Fn(&str) -> String) -> String {
-        let status = self.run_status();
+        self.on_screen(Screen::file(style, true), link)
+    }
+
+    /// As [`HuntReport::terminal`]. Beside findings, the figures of the search are details.
+    pub fn on_screen(&self, screen: Screen, link: &dyn Fn(&str) -> String) -> String {
+        let (status, style) = (self.run_status(), screen.style);
         let title = style.paint("strong", &clean(&self.title, 200));
         let mut out = format!("{}  {title}\n\n", style.paint(status.class(), status.word()));
-        out += &format!("  {}: {}\n", self.headline(), self.effort());
-        out.extend(self.untested().iter().map(|it| format!("  {}\n", style.paint("unknown", it))));
-        out.extend(self.listed_lines().map(|it| format!("  {it}\n")));
+        let is_brief = !screen.is_verbose && self.failing().next().is_some();
+        let effort = if is_brief { String::new() } else { format!(": {}", self.effort()) };
+        out += &screen.lines("  ", &(self.headline() + &effort));
+        out.extend(self.untested().iter().map(|it| screen.painted("unknown", "  ", it)));
+        out.extend(self.listed_lines().map(|it| screen.lines("  ", &it)));
         out.push('\n');
+        let start = |label: &str| format!("    {:9} ", format!("{label}:"));
         for finding in self.shown_findings() {
-            out +=
-                &format!("  {}\n", style.paint(finding.run_status().class(), &finding.heading()));
-            let mut facts = finding.facts(self.runs.made);
+            out += &screen.painted(finding.run_status().class(), "  ", &finding.heading());
+            let facts =
+                if is_brief { finding.first_facts() } else { finding.facts(self.runs.made) };
+            out.extend(facts.iter().map(|(label, text)| screen.lines(&start(label), text)));
             let report = finding.example.as_ref().and_then(|line| line.report.as_deref());
-            facts.extend(report.map(|path| ("report", link(path))));
-            facts.push(("test", finding.test()));
-            out.extend(
-                facts.iter().map(|(label, text)| format!("    {:9} {text}\n", format!("{label}:"))),
-            );
-            out.push('\n');
+            out.extend(report.map(|path| format!("{}{}\n", start("report"), link(path))));
+            out += &format!("{}{}\n\n", start("test"), finding.test());
         }
-        for line in self.other_runs.iter().take(ITEMS_MAX) {
-            out += &format!(
-                "  {} {}\n",
-                RunStatus::of_line(line).mark(),
-                clean(&what_happened(line), 300)
-            );
+        for line in self.other_runs.iter().take(ITEMS_MAX).filter(|_| !is_brief) {
+            let mark = format!("  {} ", RunStatus::of_line(line).mark());
+            out += &screen.lines(&mark, &clean(&what_happened(line), 300));
             out.extend(
-                line.report.as_deref().map(|path| format!("    report:   {}\n", link(path))),
+                line.report.as_deref().map(|it| format!("{}{}\n", start("report"), link(it))),
             );
         }
-        out.extend(self.lacks().iter().map(|it| format!("  {}\n", style.paint("unknown", it))));
-        let bars = self.nights.iter().find(|it| it.id == self.id).map(|it| it.bars() + " ");
-        out += &format!("  reached  {}{}\n", bars.unwrap_or_default(), self.reach());
-        out.extend(self.remarks().iter().map(|remark| format!("  ({remark})\n")));
+        out.extend(self.lacks().iter().map(|it| screen.painted("unknown", "  ", it)));
+        if !is_brief {
+            let bars = self.nights.iter().find(|it| it.id == self.id).map(|it| it.bars() + " ");
+            out += &screen.fact("reached", &(bars.unwrap_or_default() + &self.reach()));
+        }
+        let remarks = if is_brief { self.warnings() } else { self.remarks() };
+        out.extend(remarks.iter().map(|remark| screen.lines("  ", &format!("({remark})"))));
         out
+    }
+
+    /// Advice to the reader of a hunt that has findings; `None` otherwise.
+    pub fn next_step(&self) -> Option<&'static str> {
+        self.failing().next().map(|_| "read the finding's report; after a fix, run its test")
     }
 
     /// Summary as Markdown. Text of the system under test cannot become markup.
     pub fn markdown(&self) -> String {
         let (status, title) = (self.run_status(), escaped(&clean(&self.title, 200)));
         let mut out = format!("### {} {}: {title}\n\n", status.mark(), status.word());
-        out += &format!("**{}**\n\n{}.\n\n", self.headline(), self.effort());
+        out += &format!("**{}**\n\n{}.\n\n", escaped(&self.headline()), self.effort());
         out.extend(self.untested().iter().map(|it| format!("{}.\n\n", escaped(&capitalised(it)))));
         out.extend(self.listed_lines().map(|it| format!("- {}\n\n", escaped(&it))));
         for finding in self.shown_findings() {
@@ -120,15 +132,19 @@ impl HuntReport {
         self.findings.iter().filter(|finding| finding.fails())
     }
 
-    /// The findings, those that fail first.
+    /// The findings: first the new ones, then those that fail again.
     pub(super) fn shown_findings(&self) -> Vec<&HuntFinding> {
-        let others = self.findings.iter().filter(|finding| !finding.fails());
-        self.failing().chain(others).take(ITEMS_MAX).collect()
+        let mut all: Vec<_> = self.findings.iter().collect();
+        all.sort_by_key(|it| (!it.fails(), it.state != FindingState::New));
+        all.truncate(ITEMS_MAX);
+        all
     }
 
     pub(super) fn headline(&self) -> String {
         let runs = counted(self.runs.made, "run", "runs");
         let found = self.failing().count() as u64;
+        let has_expected = self.counted.iter().any(|it| crate::released::names_expected(&it.0));
+        let violation = if has_expected { "unexpected violation" } else { "violation" };
         let mut sentence = match self.run_status() {
             _ if self.has_only_known() && self.exit == 0 => {
                 format!("Only known findings in {runs}")
@@ -142,14 +158,20 @@ impl HuntReport {
             RunStatus::Invalid if self.runs.made == 0 => {
                 counted(found, "earlier finding fails again", "earlier findings fail again")
             }
-            RunStatus::Invalid => format!("{} in {runs}", counted(found, "finding", "findings")),
-            RunStatus::Valid => format!("No violation found in {runs}"),
+            RunStatus::Invalid => {
+                let mut names: Vec<_> = self.failing().map(HuntFinding::anomaly).collect();
+                names.sort();
+                names.dedup();
+                let names = bounded(names);
+                format!("{} in {runs}{names}", counted(found, "finding", "findings"))
+            }
+            RunStatus::Valid => format!("No {violation} found in {runs}"),
             _ if self.has_unconfirmed() => format!("A violation is unconfirmed after {runs}"),
             _ if self.runs.valid == 0 => format!("Nothing was tested conclusively in {runs}"),
-            _ => format!("Not everything was tested. No violation found in {runs}"),
+            _ => format!("Not everything was tested. No {violation} found in {runs}"),
         };
         if self.runs.harness > 0 {
-            sentence += &format!("; the harness broke in {}", thousands(self.runs.harness));
+            sentence += &format!("; {} ended with an error", thousands(self.runs.harness));
         }
         if self.runs.unknown > 0 {
             sentence += &format!("; {} unknown", counted(self.runs.unknown, "is", "are"));
@@ -191,11 +213,16 @@ impl HuntReport {
     }
 
     /// Failed gates with their remedies.
-    fn lacks(&self) -> Vec<String> {
+    pub(super) fn lacks(&self) -> Vec<String> {
         let failed = self.coverage.iter().filter(|row| row.passed == Some(false)).take(ITEMS_MAX);
         failed
             .map(|it| clean(&format!("{} ? {}: {}", it.name, it.figure, it.remedy), 600))
             .collect()
+    }
+
+    /// Remarks about shards that are missing.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        self.missing.iter().take(ITEMS_MAX).map(|it| clean(it, 600)).collect()
     }
 
     pub(super) fn remarks(&self) -> Vec<String> {
@@ -212,4 +239,13 @@ impl HuntReport {
         all.extend(digest.map(|digest| format!("digest of all traces {digest}")));
         all.iter().map(|remark| clean(remark, 600)).collect()
     }
+}
+
+/// End of a headline with the first of these anomalies.
+fn bounded(mut names: Vec<String>) -> String {
+    if names.len() > NAMED_MAX {
+        names.truncate(NAMED_MAX);
+        names.push("others".into());
+    }
+    if names.is_empty() { String::new() } else { format!(": {}", listed(&names)) }
 }

@@ -2,6 +2,7 @@
 
 use super::plot::plot;
 use super::{Inevitability, Moment, SpanEvent, SpanEventKind};
+use crate::faults::view::FaultView;
 use crate::text::clean;
 
 /// Largest number of moments, and of events. Only an edited file has more.
@@ -26,7 +27,7 @@ pub(crate) struct EventRow {
 }
 
 impl InevitableSection {
-    pub(crate) fn new(result: &Inevitability) -> InevitableSection {
+    pub(crate) fn new(result: &Inevitability, faults: &[FaultView<'_>]) -> InevitableSection {
         let moments = &result.moments[..result.moments.len().min(ROWS_MAX)];
         let row = |event: &SpanEvent| EventRow {
             time: format!("{:.6} s", event.at.as_secs_f64()),
@@ -40,11 +41,14 @@ impl InevitableSection {
             text: clean(&event.text, TEXT_MAX),
             is_inside: result.jump.is_some_and(|(from, to)| (from.at..=to.at).contains(&event.at)),
         };
+        let mut events: Vec<_> =
+            result.events.iter().take(ROWS_MAX).map(|it| (it.kind, row(it))).collect();
+        events.sort_by_key(|(kind, row)| (!row.is_inside, *kind != SpanEventKind::Fault));
         InevitableSection {
             lines: result.lines(),
-            svg: plot(result, moments),
+            svg: plot(result, moments, faults),
             moments: moments.iter().map(Moment::describe).collect(),
-            events: result.events.iter().take(ROWS_MAX).map(row).collect(),
+            events: events.into_iter().map(|it| it.1).collect(),
             left_out: result.events_left_out,
             has_jump: result.jump.is_some(),
         }

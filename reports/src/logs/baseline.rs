@@ -34,6 +34,9 @@ pub(super) struct Baseline<'a> {
 impl<'a> Baseline<'a> {
     pub(super) fn new(own: &Profile, others: &'a [Profile]) -> Baseline<'a> {
         let others = others.iter().filter(|it| it.system == own.system && it.run_id != own.run_id);
+        // Virtual time changes which timeouts fire.
+        let others =
+            others.filter(|it| it.is_virtual.zip(own.is_virtual).is_none_or(|(a, b)| a == b));
         let (passing, mut failing): (Vec<_>, Vec<_>) = others.partition(|it| it.passed);
         failing.retain(|it| !it.anomalies.is_disjoint(&own.anomalies));
         let distance = |other: &Profile| {

@@ -56,6 +56,9 @@ pub struct Profile {
     pub anomalies: BTreeSet<String>,
     /// Digest of the system's folder, options, bugs, workload, cluster and number of nodes.
     pub(super) setup: Digest,
+    /// Whether its time was virtual; `None` in the profiles of earlier releases.
+    #[serde(default)]
+    pub(super) is_virtual: Option<bool>,
     pub(super) faults: BTreeSet<String>,
     pub(super) exposure: Exposure,
     pub(super) partial: bool,
@@ -113,6 +116,7 @@ impl KindCounter {
             passed: has_passed(trial),
             anomalies: trial.violations().map(|it| it.anomaly.clone()).collect(),
             setup: Digest::of(setup.to_string().as_bytes()),
+            is_virtual: Some(plan.cluster == "virtual"),
             exposure: Exposure {
                 nodes: plan.nodes.into(),
                 restarts: NodeId::all(plan.nodes).map(|node| restarts(record, node)).sum(),

@@ -1,8 +1,8 @@
 //! Data that a power cut met. The released record of a fault has it only in its evidence.
 
-use tribunal_history::{FaultFamily, FaultRecord};
+use tribunal_history::{FaultFamily, FaultRecord, NodeId};
 
-use crate::text::{clean, counted, shortened};
+use crate::text::{clean, shortened};
 
 /// Words after a number of bytes: of Tribunal's disk, of the simulator, and of our live nodes.
 const AMOUNTS: [&str; 4] =
@@ -10,7 +10,7 @@ const AMOUNTS: [&str; 4] =
 /// Ends of the evidence about a node that certainly lost no data.
 const NOTHING: [&str; 2] = ["nothing discarded", ", 0 bytes were unsynced"];
 /// Maximum length of quoted evidence, in characters.
-const QUOTE_MAX: usize = 120;
+const QUOTE_MAX: usize = 240;
 
 /// Unsynced data of the targets of a fault.
 #[derive(Debug, PartialEq, Eq)]
@@ -19,8 +19,8 @@ pub(crate) enum Unsynced {
     NotKnown,
     /// No target had any.
     Nothing,
-    /// Evidence about the first target that had some.
-    Data(String),
+    /// Evidence about each target that had some.
+    Data(Vec<(NodeId, String)>),
 }
 
 impl Unsynced {
@@ -38,16 +38,12 @@ impl Unsynced {
             let name = part.split([' ', ':']).next()?;
             let node = fault.nodes.iter().find(|node| node.to_string() == name)?;
             (!amount.starts_with("0 bytes unsynced"))
-                .then(|| format!("{node}: {}", shortened(&clean(amount, 2 * QUOTE_MAX), QUOTE_MAX)))
+                .then(|| (*node, shortened(&clean(amount, 2 * QUOTE_MAX), QUOTE_MAX)))
         };
         match &rest.into_iter().filter_map(quote).collect::<Vec<_>>()[..] {
             [] if empty.len() >= fault.nodes.len().max(1) => Unsynced::Nothing,
             [] => Unsynced::NotKnown,
-            [only] => Unsynced::Data(only.clone()),
-            [first, more @ ..] => {
-                let more = counted(more.len() as u64, "more node", "more nodes");
-                Unsynced::Data(format!("{first}; {more} had unsynced data"))
-            }
+            losses => Unsynced::Data(losses.to_vec()),
         }
     }
 }

@@ -132,9 +132,8 @@ pub(crate) fn last_lines(trial: &Trial, record: &Record) -> Vec<String> {
     let output = check.map(|it| unmarked_details(it).join("\n"));
     let check =
         check.map(|it| format!("Last lines of {}:", clean(&it.checker, 60))).zip(output.as_deref());
-    let error = || {
-        Some(("The error ends with:".to_owned(), trial.harness_error.as_ref()?.split_once('\n')?.1))
-    };
+    let error =
+        || Some(("Its last lines:".to_owned(), trial.harness_error.as_ref()?.split_once('\n')?.1));
     let Some((heading, text)) = crash.or(check).or_else(error) else { return Vec::new() };
     let lines = text.lines().skip(text.lines().count().saturating_sub(LAST_LINES_MAX));
     let lines = lines.map(|line| format!("  {}", clean(line, LAST_LINE_CHARS_MAX)));

@@ -2,13 +2,14 @@
 
 use tribunal_history::{Record, Trial};
 
-use crate::Style;
 use crate::faults::view::{FaultView, fault_views};
 use crate::figures::statistics::Statistics;
+use crate::run::facts::Fact;
 use crate::run::rows::Row;
 use crate::run::summary::{Summary, worst};
 use crate::run::terminal::counterexample_lines;
 use crate::text::{capitalised, clean, thousands, with_clients};
+use crate::{NextStep, Screen, Style, next_step};
 
 /// Maximum number of faults in the table.
 const FAULTS_MAX: usize = 40;
@@ -20,11 +21,17 @@ const WORDS_MAX: usize = 60;
 pub fn summary_markdown(trial: &Trial, record: &Record) -> String {
     let faults = fault_views(trial, record);
     let summary = Summary::new(trial, record, &faults);
-    let mut out = story(trial, &summary);
+    let mut out = beginning(&summary);
+    match next_step(trial) {
+        NextStep { text, is_command: true } => out += &format!("Next:\n\n{}\n", fenced(&text)),
+        NextStep { text, .. } => out += &format!("Next: {}.\n\n", escaped(&text)),
+    }
+    out.push_str("#### Details\n\n");
+    push_details(&mut out, trial, &summary);
     push_rows(&mut out, "Property", &summary.properties);
     push_rows(&mut out, "Grade", &summary.grades);
     push_rows(&mut out, "Threshold", &summary.thresholds);
-    push_rows(&mut out, "Was the test meaningful?", &summary.coverage);
+    push_rows(&mut out, "Gate", &summary.gates);
     push_rows(&mut out, "Assertion", &summary.assertions);
     push_rows(&mut out, "Harness health", &summary.health);
     push_faults(&mut out, &faults);
@@ -38,12 +45,16 @@ pub fn summary_markdown(trial: &Trial, record: &Record) -> String {
     out
 }
 
-/// Beginning of [`summary_markdown`], up to its first table.
+/// Beginning of [`summary_markdown`] up to its first table, without the next step.
 pub(crate) fn story_markdown(trial: &Trial, record: &Record) -> String {
-    story(trial, &Summary::new(trial, record, &fault_views(trial, record)))
+    let summary = Summary::new(trial, record, &fault_views(trial, record));
+    let mut out = beginning(&summary);
+    push_details(&mut out, trial, &summary);
+    out
 }
 
-fn story(trial: &Trial, summary: &Summary) -> String {
+/// What happened, its evidence, and the settings.
+fn beginning(summary: &Summary) -> String {
     let run_status = summary.run_status;
     let mut out = format!(
         "### {} {}: {}\n\n**{}**\n\n",
@@ -52,27 +63,35 @@ fn story(trial: &Trial, summary: &Summary) -> String {
         escaped(&summary.title),
         escaped(&summary.sentence)
     );
+    let evidence = Screen::file(Style::PLAIN, false).evidence(summary);
+    if !evidence.is_empty() {
+        out.push_str(&(fenced(evidence.trim_end()) + "\n"));
+    }
+    push_lines(&mut out, &summary.notes.first);
+    push_facts(&mut out, &summary.facts);
+    out
+}
+
+fn push_lines(out: &mut String, lines: &[String]) {
+    out.extend(lines.iter().map(|line| format!("{}  \n", escaped(line))));
+    out.extend((!lines.is_empty()).then_some('\n'));
+}
+
+fn push_facts(out: &mut String, facts: &[Fact]) {
+    out.extend(facts.iter().map(|it| format!("- {}: {}\n", capitalised(it.0), escaped(&it.1))));
+    out.extend((!facts.is_empty()).then_some('\n'));
+}
+
+fn push_details(out: &mut String, trial: &Trial, summary: &Summary) {
     if !summary.story().is_empty() {
         out.push_str(&format!("{}\n\n", escaped(&summary.story().join(" "))));
     }
-    if let Some(cause) = &summary.cause {
-        for (name, text) in &cause.lines {
-            out.push_str(&format!("- {}: {}\n", capitalised(name), escaped(text)));
-        }
-        out.push('\n');
+    push_facts(out, summary.cause.as_ref().map_or(&[], |it| &it.lines));
+    push_lines(out, &summary.notes.details);
+    if !summary.last_lines.is_empty() && summary.last_lines != summary.quote {
+        out.push_str(&(fenced(&summary.last_lines.join("\n")) + "\n"));
     }
-    for line in &summary.paragraph {
-        out.push_str(&format!("{}  \n", escaped(line)));
-    }
-    if !summary.paragraph.is_empty() {
-        out.push('\n');
-    }
-    if !summary.last_lines.is_empty() {
-        out.push_str(&fenced(&summary.last_lines.join("\n")));
-        out.push('\n');
-    }
-    push_explanation(&mut out, trial, summary);
-    out
+    push_explanation(out, trial, summary);
 }
 
 fn push_explanation(out: &mut String, trial: &Trial, summary: &Summary) {

@@ -17,12 +17,12 @@ use crate::run::logs::{self, ExitView, LogView, MatchView};
 use crate::run::rows::Row;
 use crate::run::summary::Summary;
 use crate::text::{clean, counted, seconds, thousands};
-use crate::timeline;
 use crate::timeline::data::TimelineData;
 use crate::timeline::strip_data::StripData;
 use crate::timeline::strips::{self, Strips};
 use crate::violation::counterexample::{Counterexample, counterexamples};
 use crate::violation::space_time::{self, SpaceTime};
+use crate::{NextStep, next_step, timeline};
 
 const STYLE: &str = concat!(
     include_str!("../../assets/page.css"),
@@ -83,6 +83,7 @@ struct Page<'a> {
     started: String,
     system: String,
     repeat: Option<String>,
+    next: NextStep,
     findings: Vec<FindingView>,
     counterexamples: Vec<Counterexample>,
     follow: Option<ValuePage>,
@@ -116,13 +117,14 @@ impl Page<'_> {
         let sections = [
             ("verdict", "Verdict", true),
             ("counterexample-1", "Counterexample", !self.counterexamples.is_empty()),
+            ("when", "Timeline", true),
+            ("details", "Details", self.has_details()),
             ("clues", "Clues", self.log_page.as_ref().is_some_and(LogPage::has_clues)),
             ("grades", "Grades", !self.summary.grades.is_empty()),
             ("follow", "Follow a value", self.follow.is_some()),
             ("inevitable", "Inevitable", self.inevitable.is_some()),
             ("messages", "Messages", self.messages.is_some()),
             ("checks", "Checks", true),
-            ("when", "Timeline", true),
             ("faults", "Faults", self.has_faults()),
             ("partitions", "Partitions", !self.summary.partitions.rows.is_empty()),
             ("statistics", "Statistics", true),
@@ -132,6 +134,30 @@ impl Page<'_> {
             ("files", "Files", true),
         ];
         sections.into_iter().filter(|it| it.2).map(|(id, name, _)| (id, name)).collect()
+    }
+
+    fn has_details(&self) -> bool {
+        let summary = self.summary;
+        summary.cause.is_some() || !summary.notes.details.is_empty() || self.has_last_lines()
+    }
+
+    fn has_last_lines(&self) -> bool {
+        !self.summary.last_lines.is_empty() && self.summary.last_lines != self.summary.quote
+    }
+
+    /// Headings and rows of the tables of checks, with only the failed rows or only the others.
+    fn checks(&self, are_failed: bool) -> Vec<(&'static str, Vec<&Row>)> {
+        let tables = [
+            ("Property", &self.summary.properties),
+            ("Threshold", &self.summary.thresholds),
+            ("Gate", &self.summary.gates),
+            ("Assertion", &self.summary.assertions),
+            ("Harness health", &self.summary.health),
+        ];
+        let tables = tables.map(|(heading, rows)| {
+            (heading, rows.iter().filter(|it| it.is_failed() == are_failed).collect::<Vec<_>>())
+        });
+        tables.into_iter().filter(|it| !it.1.is_empty()).collect()
     }
 
     fn has_faults(&self) -> bool {
@@ -208,7 +234,9 @@ pub fn render_run_html(
         style: STYLE,
         script,
         follow,
-        inevitable: repetitions.and_then(|it| it.inevitable.as_ref()).map(InevitableSection::new),
+        inevitable: repetitions
+            .and_then(|it| it.inevitable.as_ref())
+            .map(|it| InevitableSection::new(it, &faults)),
         is_run,
         title: if is_run { summary.title.clone() } else { clean(&trial.run_id, 80) },
         clock,
@@ -218,9 +246,10 @@ pub fn render_run_html(
         started: clean(&trial.started, 40),
         system: clean(&trial.plan.system, 60),
         repeat: trial.commands.first().map(|(_, command)| clean(command, 2_000)),
+        next: next_step(trial),
         findings: findings(trial, &mut cuts),
         counterexamples: counterexamples((trial, record), &faults, &mut cuts),
-        messages: space_time::draw(trial, record, exchanges, log_lines),
+        messages: space_time::draw((trial, record), &faults, exchanges, log_lines),
         strips: strips::draw(&data, &summary, &mut cuts),
         faults: fault_table::rows(&faults, relevant, trial, &mut cuts),
         statistics: Statistics::new(&record.history),

@@ -105,11 +105,6 @@ fn figure_of(check: &Check) -> String {
     clean(&check.figure, if check.kind() == GateKind::DataReached { 600 } else { 60 })
 }
 
-pub(super) fn gate_text(check: &Check) -> String {
-    let (name, figure) = (clean(&check.name, 100), figure_of(check));
-    if figure.is_empty() { name } else { format!("{name}: {figure}") }
-}
-
 pub(super) fn bounded_rows(
     rows: impl IntoIterator<Item = Row>,
     what: &str,

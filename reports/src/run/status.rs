@@ -65,7 +65,7 @@ impl RunStatus {
             RunStatus::Valid => "VALID",
             RunStatus::Invalid => "INVALID",
             RunStatus::Unknown => "UNKNOWN",
-            RunStatus::HarnessError => "HARNESS ERROR",
+            RunStatus::HarnessError => "ERROR",
         }
     }
 

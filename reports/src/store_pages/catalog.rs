@@ -159,7 +159,7 @@ impl ListedRun {
     pub fn sentence(&self) -> String {
         let limit = self.line.time_limit;
         match (self.activity, self.progress) {
-            (Activity::Ended, _) => clean(&self.line.sentence, 300),
+            (Activity::Ended, _) => clean(&self.line.sentence, 500),
             (Activity::Running, None) => format!("Running; the load lasts {limit}"),
             (Activity::Running, Some(time)) => {
                 format!("Running for {time}; the load lasts {limit}")

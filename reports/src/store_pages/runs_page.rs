@@ -6,6 +6,7 @@ use super::batches_page::{BatchRow, batch_row};
 use super::catalog::{Activity, BatchRuns, Catalog, ListedRun, Subject, readable_time};
 use super::filter::Filter;
 use super::filter_form::FilterForm;
+use super::findings::{FindingRow, findings};
 use super::frame::{Frame, Link, Pager, rendered};
 use super::query::Query;
 use super::site::Site;
@@ -50,6 +51,7 @@ struct Page {
     counts: Vec<Count>,
     /// Text about the passed simulations, with a link to their batches.
     passed: Option<Link>,
+    findings: Vec<FindingRow>,
     /// Running batches.
     batches: Vec<BatchRow>,
     /// Run that is selected for a comparison.
@@ -82,6 +84,7 @@ pub fn render_runs(catalog: &Catalog, query: &Query, site: Site) -> String {
         },
         counts: counts(&runs, query, site),
         passed: passed(catalog, filter, site),
+        findings: findings(&runs, filter, site),
         batches: running
             .take(RUNNING_MAX)
             .map(|it| batch_row(it, batch_runs.of(it), site))

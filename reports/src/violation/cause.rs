@@ -1,14 +1,15 @@
 //! The first facts about a violation: the broken rule, the nodes, and the faults that matter.
 
-use tribunal_history::known::is_known;
-use tribunal_history::properties::INVARIANTS;
+use tribunal_history::anomalies::FAILED_ASSERTION;
+use tribunal_history::known::{Sighting, is_known};
+use tribunal_history::properties::{INVARIANTS, NO_CRASH};
 use tribunal_history::{
     DetailKind, FaultId, Finding, Nanos, NodeId, Record, Removed, Trial, Verdict, Witness,
     leaderships,
 };
 
 use crate::faults::relevance::{
-    Evidence, RelevantFaults, beginning, erases, operations_during, relevant_faults,
+    Evidence, RelevantFaults, beginning, operations_during, relevant_faults,
 };
 use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView};
@@ -20,8 +21,6 @@ use crate::violation::story::Story;
 
 /// Maximum number of nodes, of faults and of messages that are named.
 const NAMED_MAX: usize = 3;
-/// Maximum number of faults in the headline.
-const HEADLINED_MAX: usize = 2;
 /// Maximum length of a text from outside this crate, in characters.
 const TEXT_MAX: usize = 240;
 
@@ -31,22 +30,34 @@ pub(crate) struct Cause {
     pub(crate) lines: Vec<(&'static str, String)>,
     /// Faults that matter, the most likely cause first.
     pub(crate) faults: Vec<FaultId>,
-    /// End of the headline, such as ` under partition #2`; empty if no fault matters.
-    pub(crate) circumstances: String,
     pub(crate) story: Story,
     /// Interval in which the violation came about.
     pub(crate) interval: Option<(Nanos, Nanos)>,
 }
 
 /// Violation that reports show first: one that the claim does not allow, if there is any, and if
-/// possible one that is no known finding and has a counterexample.
+/// possible one that is no known finding. Of these it is the earliest.
 pub fn first_violation(trial: &Trial) -> Option<&Finding> {
     let is_unexpected = trial.findings.iter().any(|it| it.verdict == Verdict::Invalid);
     let count = match is_unexpected {
         true => trial.violations().count() - trial.expected.len(),
         false => trial.expected.len(),
     };
-    trial.violations().take(count).min_by_key(|it| (is_known(it), it.witness.is_none()))
+    trial.violations().take(count).min_by_key(|it| rank(trial, it))
+}
+
+/// Sort key of findings.
+pub(crate) fn rank(trial: &Trial, finding: &Finding) -> impl Ord + use<> {
+    // A comparison with known findings has put those first that tell most about what is new.
+    let is_unordered = Sighting::of_trial(trial).next().is_none();
+    let time = (finding.at.unwrap_or(Nanos::MAX), finding.witness.is_none());
+    (is_known(finding), !is_told(finding), is_unordered.then_some(time))
+}
+
+/// An invariant of our own nodes fails before a client notices anything, but says less than the
+/// client's counterexample.
+fn is_told(finding: &Finding) -> bool {
+    finding.witness.is_some() || finding.checker == NO_CRASH || finding.anomaly == FAILED_ASSERTION
 }
 
 impl Cause {
@@ -59,7 +70,7 @@ impl Cause {
         let nodes = nodes((trial, record), finding);
         let ids: Vec<NodeId> = nodes.iter().map(|(node, _)| *node).collect();
         let relevant = relevant_faults((trial, &record.history), (finding, at), &ids, faults);
-        let story = Story::new((trial, record), (finding, at), faults, &relevant);
+        let mut story = Story::new((trial, record), (finding, at), faults, &relevant);
         let is_untested = relevant.evidence == Evidence::Time && trial.shrink_summary().is_none();
         let mut lines = vec![("rule", rule_text(finding))];
         if !nodes.is_empty() {
@@ -78,19 +89,19 @@ impl Cause {
             lines.push(("fault", text));
         }
         lines.extend(message_text(trial, record).map(|text| ("message", text)));
-        lines.extend(LostMessage::of(trial, record).map(|lost| ("message", lost.text)));
+        let lost = LostMessage::of(trial, record).map(|lost| ("message", lost.text));
         let repetition =
             finding.details.iter().find_map(|line| DetailKind::AppliedTwice.text(line));
         // Two leaders also make an old value return, and they are recorded.
         let repetition = repetition.filter(|_| !story.has_two_leaders);
-        lines.extend(repetition.map(|text| ("guess", clean(text, TEXT_MAX))));
+        let clues = lost.into_iter().chain(repetition.map(|it| ("guess", clean(it, TEXT_MAX))));
+        for clue in clues {
+            story.facts.push(clue.clone());
+            lines.push(clue);
+        }
         Cause {
             lines,
             faults: relevant.faults.iter().map(|fault| fault.record.planned.id).collect(),
-            circumstances: match is_untested && story.precedes_faults {
-                true => String::new(),
-                false => circumstances(&relevant, &story.possible_causes, finding, at),
-            },
             story,
             interval: at.map(|at| (beginning(finding, at), at)),
         }
@@ -243,45 +254,4 @@ fn message_text(trial: &Trial, record: &Record) -> Option<String> {
         last.from?,
         last.to?,
     ))
-}
-
-fn circumstances(
-    relevant: &RelevantFaults<'_, '_>,
-    possible: &[FaultId],
-    finding: &Finding,
-    at: Option<Nanos>,
-) -> String {
-    let Some(first) = relevant.suspects().next() else { return String::new() };
-    // A killed node may serve again before the harness sees it, so only “after” is certain.
-    let is_over = |fault: &FaultView<'_>| {
-        (fault.is_outage && erases(fault)) || at.is_some_and(|at| !fault.acts_at(at))
-    };
-    let is_tested = relevant.evidence == Evidence::Needed;
-    let class = |fault: &FaultView<'_>| {
-        let is_met = is_tested || !operations_during(fault, finding).is_empty();
-        (at.is_some_and(|at| fault.acts_at(at)), is_met)
-    };
-    // No coincidence with an operation outweighs a loss of state between the operations.
-    let rivals: Vec<_> = relevant
-        .suspects()
-        .filter(|it| class(it) == class(first) || (erases(it) && !is_tested))
-        .collect();
-    let is_crowded = rivals.len() > HEADLINED_MAX && !is_tested;
-    // Nothing speaks for the last two of them.
-    if is_crowded && rivals.iter().all(|it| is_over(it)) {
-        return ", after several faults".into();
-    }
-    let mut text = String::new();
-    for (over, word) in [(false, " under"), (true, ", after")] {
-        let named = rivals.iter().take(HEADLINED_MAX).filter(|it| is_over(it) == over);
-        let names: Vec<String> = named.map(|it| it.name.clone()).collect();
-        if !names.is_empty() {
-            text += &format!("{word} {}", listed(&names));
-        }
-    }
-    let is_left_out = |id: &FaultId| rivals.iter().all(|it| it.record.planned.id != *id);
-    if is_crowded || possible.iter().any(is_left_out) {
-        text += ", among other faults";
-    }
-    text
 }

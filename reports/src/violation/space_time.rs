@@ -8,15 +8,17 @@ mod remarks;
 use std::collections::BTreeMap;
 
 use tribunal_history::{
-    Exchanges, Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record,
-    Removed, Trial, Witness, WitnessOperation,
+    Exchanges, FaultFamily, Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState,
+    Record, Removed, Trial, Witness, WitnessOperation,
 };
 
 use crate::drawing::svg::Svg;
+use crate::faults::view::FaultView;
+use crate::released::is_unreadable;
 use crate::text::{clean, counted, seconds};
 use crate::timeline::node_lanes::{NODES_MAX, NodeLane, node_lanes};
 use crate::violation::lost_message::LostMessage;
-use drawing::Drawing;
+use drawing::{Drawing, Emphasis};
 use remarks::{Remark, Remarks};
 
 /// Maximum number of messages that are drawn. Earlier ones are left out.
@@ -50,6 +52,8 @@ const BOLD_CHAR_WIDTH: f64 = 8.0;
 const PLAIN_HEIGHT: f64 = 5.0;
 /// Height of a gap in which no event happened for longer than [`GAP_DURATION_MIN`].
 const GAP_HEIGHT: f64 = 16.0;
+/// Time that a client may take to send a request, or to report an answer.
+const SLACK: Nanos = Nanos::from_millis(1);
 const GAP_DURATION_MIN: Nanos = Nanos::from_millis(5);
 
 /// Unit in which the diagram shows times.
@@ -85,6 +89,7 @@ pub(crate) struct Scene<'a> {
     pub(crate) clock: AxisUnit,
     pub(crate) lanes: Vec<NodeLane>,
     pub(crate) changes: Vec<Change>,
+    pub(crate) cuts: Vec<Cut>,
     /// Number of changes that are left out.
     pub(crate) omitted_changes: usize,
     /// Operations of the counterexample, with their names.
@@ -124,6 +129,7 @@ enum TimelinePoint {
     Sent(usize),
     Ended(usize),
     Change(usize),
+    Cut(usize),
     Remark(usize),
     SyncEnded(usize),
     Began(usize),
@@ -138,10 +144,17 @@ pub(crate) struct Change {
     pub(crate) words: String,
 }
 
+/// A partition that was in force at some time of the diagram.
+pub(crate) struct Cut {
+    from: Nanos,
+    until: Nanos,
+    words: String,
+}
+
 /// Draws the messages of a run; `None` if none were recorded. O(n log n) in messages drawn.
 pub(crate) fn draw(
-    trial: &Trial,
-    record: &Record,
+    (trial, record): (&Trial, &Record),
+    faults: &[FaultView<'_>],
     exchanges: Option<&Exchanges>,
     log_lines: &[(Nanos, NodeId, String)],
 ) -> Option<SpaceTime> {
@@ -164,6 +177,7 @@ pub(crate) fn draw(
             clock,
             lanes,
             changes,
+            cuts: cuts(faults, (from, until)),
             omitted_changes,
             operations,
             violation,
@@ -172,6 +186,45 @@ pub(crate) fn draw(
             remarks,
         },
     )
+}
+
+fn cuts(faults: &[FaultView<'_>], (from, until): (Nanos, Nanos)) -> Vec<Cut> {
+    let partitions = faults.iter().filter(|it| it.family == FaultFamily::Partition);
+    let cuts = partitions.filter_map(|fault| {
+        let began = fault.began?.max(from);
+        let words = format!("{}: {}", fault.name, fault.resolved);
+        let cut = Cut { from: began, until: fault.ended.unwrap_or(until).min(until), words };
+        (began <= until && fault.acts_at(began)).then_some(cut)
+    });
+    cuts.take(CHANGES_MAX).collect()
+}
+
+/// Name of the operation for each message that is certainly its request or its answer: the only one
+/// between the clients and its node that was sent at its beginning, or arrived at its end.
+fn own_messages<'a>(
+    messages: &[Message],
+    operations: &'a [(String, &WitnessOperation)],
+) -> BTreeMap<usize, &'a str> {
+    let mut own = BTreeMap::new();
+    for (name, operation) in operations.iter().filter(|it| it.1.node.is_some()) {
+        let (began, ended) = (operation.invoked, operation.completed);
+        let is_request = |it: &Message| {
+            (it.from, it.to) == (None, operation.node) && (began..=began + SLACK).contains(&it.sent)
+        };
+        let is_answer = |it: &Message| {
+            let is_timely = |(came, end): (Nanos, Nanos)| came <= end && end <= came + SLACK;
+            (it.from, it.to) == (operation.node, None)
+                && it.sent >= began
+                && it.ended.zip(ended).is_some_and(is_timely)
+        };
+        for is_own in [&is_request as &dyn Fn(&Message) -> bool, &is_answer] {
+            let mut found = (0..messages.len()).filter(|number| is_own(&messages[*number]));
+            if let (Some(number), None) = (found.next(), found.next()) {
+                own.insert(number, name.as_str());
+            }
+        }
+    }
+    own
 }
 
 /// First violation whose time is known, with a short description.
@@ -205,7 +258,15 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
             (*at, TimelinePoint::Violated),
         );
     }
-    let (heights, height) = heights(&timeline, messages);
+    let own = own_messages(messages, &operations);
+    // Bytes that nobody can read get an arrow, but no row of text.
+    let is_mute =
+        |number: usize| is_unreadable(&messages[number].label) && !own.contains_key(&number);
+    for (number, cut) in scene.cuts.iter().enumerate() {
+        let position = timeline.partition_point(|(time, _)| *time < cut.from);
+        timeline.insert(position, (cut.from, TimelinePoint::Cut(number)));
+    }
+    let (heights, height) = heights(&timeline, messages, &is_mute);
     let texts = LEFT + lanes.len() as f64 * COLUMN_WIDTH + TEXT_MARGIN;
     let width = texts + text_width(&changes, violation.as_ref().map(|it| &*it.1), lengths[0]);
     let mut words = describe(recorded, clock, lost.as_ref());
@@ -224,6 +285,9 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
         texts,
         lengths,
     };
+    for (number, cut) in scene.cuts.iter().enumerate() {
+        drawing.cut(number, cut, until);
+    }
     drawing.time();
     drawing.lines(&lanes, (from, until));
     for (number, change) in changes.iter().enumerate() {
@@ -235,7 +299,14 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
     for (number, message) in messages.iter().enumerate() {
         let position = recorded.messages.len() - messages.len() + number;
         let is_lost = lost.as_ref().is_some_and(|it| it.positions.contains(&number));
-        drawing.message(number, message, needed.contains(&position), is_lost);
+        let emphasis = match own.get(&number) {
+            _ if needed.contains(&position) => Emphasis::Needed,
+            _ if is_lost => Emphasis::Lost,
+            Some(_) => Emphasis::Own,
+            None if is_mute(number) => Emphasis::Mute,
+            None => Emphasis::Plain,
+        };
+        drawing.message(number, message, emphasis, own.get(&number).copied());
     }
     for (number, (name, operation)) in operations.iter().enumerate() {
         drawing.operation(number, name, operation);
@@ -347,6 +418,7 @@ fn text_width(changes: &[Change], violation: Option<&str>, label: usize) -> f64 
 fn heights(
     timeline: &[(Nanos, TimelinePoint)],
     messages: &[Message],
+    is_mute: &dyn Fn(usize) -> bool,
 ) -> (BTreeMap<TimelinePoint, f64>, f64) {
     let mut heights = BTreeMap::new();
     let mut y = TOP;
@@ -355,6 +427,7 @@ fn heights(
         y += if at.since(last) > GAP_DURATION_MIN { GAP_HEIGHT } else { 0.0 };
         y += match point {
             TimelinePoint::Ended(number) if messages[*number].fate.came() => PLAIN_HEIGHT,
+            TimelinePoint::Sent(number) if is_mute(*number) => PLAIN_HEIGHT,
             TimelinePoint::SyncEnded(_) => PLAIN_HEIGHT,
             TimelinePoint::Violated => VIOLATION_HEIGHT,
             _ => LABELLED_HEIGHT,

@@ -55,6 +55,7 @@ pub fn render_steps_html(steps: &Steps) -> String {
         clock: AxisUnit::Steps,
         lanes: NodeId::all(steps.nodes.min(NODES_MAX)).map(|node| lane(steps, node)).collect(),
         changes: changes.collect(),
+        cuts: Vec::new(),
         omitted_changes: 0,
         operations: Vec::new(),
         needed: Vec::new(),

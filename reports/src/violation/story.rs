@@ -7,16 +7,18 @@ mod fault_text;
 mod last_case;
 mod role_text;
 
-use tribunal_history::anomalies::{FATAL_LOG_LINE, LOST_ELEMENT, OUT_OF_ORDER};
+use tribunal_history::anomalies::{
+    FATAL_LOG_LINE, LOST_ELEMENT, LOST_WRITE, OUT_OF_ORDER, STALE_READ,
+};
 use tribunal_history::extent::{Course, Extent, Symptom, culprit, extent};
-use tribunal_history::properties::BANK;
+use tribunal_history::properties::{BANK, LINEARIZABLE};
 use tribunal_history::{
-    EventKindName, FaultId, Finding, Function, History, Nanos, NodeId, Record, Trial, Witness,
+    EventKindName, Finding, Function, History, Nanos, NodeId, Record, Trial, Witness,
 };
 
-use crate::faults::relevance::{RelevantFaults, beginning};
+use crate::faults::relevance::{Evidence, RelevantFaults, beginning, erases};
 use crate::faults::view::FaultView;
-use crate::text::{capitalised, clean, seconds, shortened};
+use crate::text::{both_ends, capitalised, clean, seconds};
 use crate::violation::answer::Answer;
 use crate::violation::decisive_pair::last_change_before;
 
@@ -33,10 +35,12 @@ pub(crate) struct Story {
     pub(crate) has_two_leaders: bool,
     /// Whether it counts stale reads, or losses that make reads stale.
     pub(crate) covers_staleness: bool,
-    /// Whether wrong answers began before the first fault.
-    pub(crate) precedes_faults: bool,
-    /// See [`RelevantFaults::possible_causes`].
-    pub(crate) possible_causes: Vec<FaultId>,
+    /// The violation as the answer of a node; `None` if the checker's own words say more.
+    pub(crate) headline: Option<String>,
+    /// Whether that sentence makes the argument of the counterexample needless.
+    pub(crate) has_whole_proof: bool,
+    /// Short forms of the sentences about faults, role and extent, with their labels.
+    pub(crate) facts: Vec<(&'static str, String)>,
     /// Addition to a headline that would mislead, because a checker sees only its counterexample.
     pub(crate) correction: &'static str,
 }
@@ -87,6 +91,7 @@ impl Story {
         let precedes_faults = are_all_wrong
             && finding.witness.as_ref().is_some_and(|it| extent.case_in(it).is_some())
             && extent.from < first_fault;
+        let (headline, has_whole_proof) = headline(finding, &extent, &steps).unzip();
         steps.sort_by_key(|step| step.at);
         let answers: Vec<String> = steps.into_iter().map(|step| step.text).collect();
         let last_case = finding.witness.as_ref().and_then(|it| {
@@ -99,10 +104,28 @@ impl Story {
             _ if finding.checker == BANK && extent.symptom == Symptom::NotCounted => None,
             _ => extent_text::sentence(&extent, finding.witness.as_ref(), precedes_faults),
         };
+        let fault = scene
+            .and_then(|it| fault_text::sentence(it, faults, relevant, &possible, trial.plan.nodes));
+        let witness = finding.witness.as_ref();
+        let has_passed =
+            matches!((extent.symptom, extent.course), (Symptom::Stale(_), Course::Passing));
+        let may_be_lost =
+            has_passed && finding.anomaly != LOST_ELEMENT && relevant.suspects().any(erases);
+        let caution = if may_be_lost { ", but newer writes can hide a loss" } else { "" };
+        let facts = [
+            // The title says so if the run has no faults.
+            ("fault", fault.clone().filter(|_| !faults.is_empty()).map(|it| it + proof(relevant))),
+            (
+                "role",
+                scene.filter(|_| witness.is_some()).and_then(|it| role_text::brief(record, it)),
+            ),
+            (
+                "extent",
+                extent_text::brief(&extent, witness, precedes_faults).map(|it| it + caution),
+            ),
+        ];
         let sentences = [
-            scene.and_then(|it| {
-                fault_text::sentence(it, faults, relevant, &possible, trial.plan.nodes)
-            }),
+            fault,
             two_leaders.clone().or_else(|| role_text::role(record, scene?)),
             (!answers.is_empty()).then(|| answers.join(", and ")),
             reach.map(|text| text + &last_case.unwrap_or_default()),
@@ -111,10 +134,49 @@ impl Story {
             sentences: sentences.iter().flatten().map(|it| capitalised(it) + ".").collect(),
             has_two_leaders: two_leaders.is_some(),
             covers_staleness: matches!(extent.symptom, Symptom::Stale(_) | Symptom::Lost),
-            precedes_faults,
-            possible_causes: possible.iter().map(|it| it.record.planned.id).collect(),
+            headline,
+            has_whole_proof: has_whole_proof == Some(true),
+            facts: facts.into_iter().filter_map(|(label, text)| Some((label, text?))).collect(),
             correction: correction(finding, &extent),
         }
+    }
+}
+
+fn proof(relevant: &RelevantFaults<'_, '_>) -> &'static str {
+    match (relevant.evidence, relevant.faults.len()) {
+        (Evidence::Needed, 1) => "; simulated without it, this case goes away",
+        _ => "",
+    }
+}
+
+/// Sentence about the wrong answer, and whether it also tells the change that this answer lacks.
+fn headline(finding: &Finding, extent: &Extent, steps: &[Step]) -> Option<(String, bool)> {
+    let witness = finding.witness.as_ref()?;
+    let wrong = steps.iter().find(|it| Some(it.position) == culprit(witness))?;
+    let answer =
+        witness.operations.get(wrong.position).filter(|it| it.outcome == EventKindName::Ok)?;
+    let name = match (finding.anomaly.as_str(), extent.symptom, extent.course) {
+        // The checker sees only the counterexample, in which a late element looks lost.
+        (LOST_ELEMENT, Symptom::Stale(_), Course::Passing) => STALE_READ,
+        (anomaly, ..) => anomaly,
+    };
+    let place = if finding.subject.starts_with("key ") { " on " } else { "" };
+    let key = if place.is_empty() { "" } else { &finding.subject };
+    let start = capitalised(&clean(&format!("{name}{place}{key}"), 120));
+    let start = format!("{start}: {} answered “{}”", wrong.node?, wrong.label);
+    let change =
+        steps.iter().find(|it| it.is_acknowledged && it.is_decisive && it.at <= answer.invoked);
+    match change.filter(|_| !wrong.is_acknowledged && steps.len() == 2) {
+        Some(Step { node: Some(node), label, at, .. })
+            if [STALE_READ, LOST_WRITE, LOST_ELEMENT].contains(&name) =>
+        {
+            let gap = witness.clock.gap(*at, answer.invoked);
+            Some((format!("{start}, {gap}after {node} had acknowledged “{label}”"), true))
+        }
+        _ if finding.checker == LINEARIZABLE && finding.anomaly != OUT_OF_ORDER => {
+            Some((format!("{start}, which no order of the operations explains"), false))
+        }
+        _ => None,
     }
 }
 
@@ -128,8 +190,15 @@ fn correction(finding: &Finding, extent: &Extent) -> &'static str {
 
 /// An operation of the counterexample, as a node's action.
 struct Step {
+    /// Position in the counterexample.
+    position: usize,
     node: Option<NodeId>,
     at: Nanos,
+    /// Whether it is a change that ended `ok`.
+    is_acknowledged: bool,
+    /// Whether a later answer is wrong if it lacks this change, whatever came before.
+    is_decisive: bool,
+    label: String,
     text: String,
 }
 
@@ -171,7 +240,15 @@ fn steps(witness: &Witness, extent: &Extent, history: &History) -> Vec<Step> {
         }
     }
     let is_change = |position| [put, change].contains(&Some(position));
-    positions.into_iter().map(|it| step(witness, it, is_change(it), history)).collect()
+    // After an append, the answer may lack an earlier change instead.
+    let is_decisive = |position: usize| {
+        let event = history.numbered(witness.operations[position].index);
+        let replaces = |it| matches!(it, Function::Write | Function::Put | Function::Cas);
+        [missed, put].contains(&Some(position)) || event.is_some_and(|it| replaces(it.function))
+    };
+    let step =
+        |it| Step { is_decisive: is_decisive(it), ..step(witness, it, is_change(it), history) };
+    positions.into_iter().map(step).collect()
 }
 
 fn step(witness: &Witness, position: usize, is_change: bool, history: &History) -> Step {
@@ -193,11 +270,11 @@ fn step(witness: &Witness, position: usize, is_change: bool, history: &History) 
     };
     let (label, is_one_of_several) = crate::released::without_remark(&operation.label);
     let others = if is_one_of_several { ", one of several" } else { "" };
-    let label = shortened(&clean(label, 2 * LABEL_MAX), LABEL_MAX);
+    let label = both_ends(label, LABEL_MAX / 2);
     let (at, name) = (operation.completed.unwrap_or(operation.invoked), Witness::name(position));
-    Step {
-        node, at, text: format!("{who} {verb} “{label}” at {} ({name}{others})", seconds(at))
-    }
+    let text = format!("{who} {verb} “{label}” at {} ({name}{others})", seconds(at));
+    let is_acknowledged = is_change && operation.outcome == EventKindName::Ok;
+    Step { position, node, at, is_acknowledged, is_decisive: false, label, text }
 }
 
 /// Position of an earlier addition whose element the read at `read` lacks.

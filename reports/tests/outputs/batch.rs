@@ -113,7 +113,7 @@ fn only_a_pass_is_green() {
 #[test]
 fn a_gap_is_never_green() {
     let [valid, invalid, ..] = runs().map(|(_, run)| run);
-    for (is_failure, word) in [(false, "UNKNOWN"), (true, "HARNESS ERROR")] {
+    for (is_failure, word) in [(false, "UNKNOWN"), (true, "ERROR")] {
         let words = "1 of 3 runs was made: no room\n::error::left".to_owned();
         let gap = Some(Gap { words, is_failure });
         let batch = Batch { gap: gap.clone(), ..batch_of(vec![line(&valid, 1, 0)]) };
@@ -312,13 +312,8 @@ fn suites_have_unique_names() {
 fn an_exit_code_takes_precedence_over_a_valid_verdict() {
     let (trial, record) = synthetic::valid(20, 200);
     let run = (trial, record);
-    for (exit, word) in [
-        (0, "VALID"),
-        (3, "HARNESS ERROR"),
-        (69, "HARNESS ERROR"),
-        (70, "HARNESS ERROR"),
-        (130, "UNKNOWN"),
-    ] {
+    for (exit, word) in [(0, "VALID"), (3, "ERROR"), (69, "ERROR"), (70, "ERROR"), (130, "UNKNOWN")]
+    {
         let batch = batch_of(vec![line(&run, 1, exit)]);
         assert!(batch_table(&batch, Style::PLAIN).starts_with(word), "{exit}");
         assert_eq!(parse(&batch_junit(&batch)).errors > 0, exit != 0, "{exit}");
@@ -330,7 +325,7 @@ fn an_interrupted_run_is_marked_and_is_not_a_pass() {
     let (mut trial, record) = synthetic::valid(20, 200);
     trial.state = RunState::Interrupted;
     let line = line(&(trial, record), 1, 130);
-    assert!(line.sentence.starts_with("interrupted: Not known"), "{}", line.sentence);
+    assert!(line.sentence.starts_with("interrupted: The run ended early"), "{}", line.sentence);
     assert!(batch_table(&batch_of(vec![line]), Style::PLAIN).starts_with("UNKNOWN"));
 }
 
@@ -368,14 +363,14 @@ fn a_known_finding_hides_no_harness_error_in_a_table() {
         line
     };
     for (broken, what) in [
-        (known(2, Status::Harness), "harness error beside a known finding, 1 of "),
-        (line(&synthetic::harness_error(), 2, 3), "HARNESS ERROR, 1 of "),
+        (known(2, Status::Harness), "error beside a known finding, 1 of "),
+        (line(&synthetic::harness_error(), 2, 3), "ERROR, 1 of "),
     ] {
         let runs = [known(1, Status::Valid), broken].map(|line| BatchRun { line, report: None });
         let mut batch = Batch { runs: runs.into(), ..Batch::default() };
         batch.parts = vec![Part::new("night", None, &batch)];
         let table = batch_table(&batch, Style::PLAIN);
-        assert!(table.contains("the harness broke in 1") && table.contains(what), "{table}");
+        assert!(table.contains("1 ended with an error") && table.contains(what), "{table}");
     }
 }
 
@@ -386,4 +381,15 @@ fn a_batch_shows_its_own_time_if_it_has_one() {
     assert!(batch_table(&batch, Style::PLAIN).contains("faults in 62.4 s"));
     batch.passed.took = Nanos::from_millis(33_500);
     assert!(batch_table(&batch, Style::PLAIN).contains("faults in 33.5 s"));
+}
+
+#[test]
+fn crashes_with_different_messages_get_a_row_each() {
+    let crash = |(seed, message): (u64, &str)| {
+        let sentence = format!("n1 exited at {seed} s unexpectedly, and logged: {message}");
+        RunLine { sentence, ..line(&synthetic::invalid(5, 50), seed, 1) }
+    };
+    let lines = [(1, "no entry 7"), (2, "nil map"), (3, "no entry 0x1f")].map(crash);
+    let table = batch_table(&batch_of(lines.into()), Style::PLAIN);
+    assert_eq!(["no entry", "nil map"].map(|it| table.matches(it).count()), [1, 1], "{table}");
 }

@@ -2,13 +2,13 @@
 
 use tribunal_history::known::mark_known;
 use tribunal_history::{FaultId, FaultRecord, Nanos, Record, Removal, Removed, Trial};
-use tribunal_reports::{Style, brief_terminal, first_violation};
+use tribunal_reports::{Style, first_violation, terminal};
 
 use crate::synthetic;
 
 /// The line about faults.
 fn fault_line((trial, record): &(Trial, Record)) -> String {
-    let text = brief_terminal(trial, record, Style::PLAIN);
+    let text = terminal(trial, record, Style::PLAIN);
     text.lines().find(|line| line.starts_with("  fault ")).expect("a line").to_owned()
 }
 
@@ -81,13 +81,16 @@ fn simulated_experiments_count_more_than_times() {
 #[test]
 fn a_second_violation_is_stated_below_the_first() {
     let (mut trial, record) = synthetic::invalid(20, 200);
-    assert!(!brief_terminal(&trial, &record, Style::PLAIN).contains("Also: "));
+    assert!(!terminal(&trial, &record, Style::PLAIN).contains("  also "));
     let mut invariant = first_violation(&trial).unwrap().clone();
     invariant.witness = None;
     invariant.summary = "n3 committed a transaction, and n4 aborted it".into();
     trial.findings.push(invariant);
-    let text = brief_terminal(&trial, &record, Style::PLAIN);
-    assert!(text.contains("    Also: n3 committed a transaction, and n4 aborted it.\n"), "{text}");
+    let text = terminal(&trial, &record, Style::PLAIN);
+    assert!(
+        text.contains("  also         n3 committed a transaction, and n4 aborted it\n"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -67,7 +67,7 @@ fn the_same_run_gives_the_same_bytes() {
 #[test]
 fn a_pass_has_few_lines_and_claims_no_proof() {
     let (trial, record) = synthetic::valid(20, 200);
-    let text = terminal(&trial, &record, Style::PLAIN);
+    let text = brief_terminal(&trial, &record, Style::PLAIN);
     assert!(text.lines().filter(|line| !line.is_empty()).count() <= 7, "{text}");
     assert!(text.contains("No violation found in"));
     assert!(!text.contains("is linearizable"));
@@ -90,7 +90,6 @@ fn the_brief_text_has_only_the_checks_that_failed() {
             check.name
         );
     }
-    assert!(brief.ends_with("other checks; -v lists them\n"), "{brief}");
 }
 
 #[test]

@@ -215,3 +215,18 @@ fn long_test_the_page_filters_logs_and_follows_clues() {
     }
     assert!(browser.complaints(&file).is_empty());
 }
+
+#[test]
+fn a_virtual_run_is_not_compared_with_live_ones() {
+    let profile = |name, cluster: &str| {
+        let mut run = Run::new(name, true).log(1, 0, "starting");
+        run.trial.plan.cluster = cluster.into();
+        run.profile()
+    };
+    let mut failing = Run::new(9, false).log(1, 0, "starting\ntimed out");
+    failing.trial.plan.cluster = "virtual".into();
+    for (cluster, is_compared) in [("virtual", true), ("namespace", false)] {
+        let report = json!(failing.report(&[1, 2, 3].map(|it| profile(it, cluster)), all()));
+        assert_eq!(report["against_runs"].to_string().contains("timed out"), is_compared);
+    }
+}

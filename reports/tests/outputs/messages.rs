@@ -86,3 +86,19 @@ fn without_messages_there_is_no_section() {
     let (trial, record) = synthetic::invalid(20, 200);
     assert!(!render_html(&trial, &record).contains("id=\"messages\""));
 }
+
+#[test]
+fn a_partition_and_the_request_of_the_wrong_read_are_marked() {
+    let (trial, mut record) = synthetic::invalid(20, 200);
+    let read = trial.findings[0].witness.as_ref().unwrap().operations.last().unwrap();
+    let request =
+        Message { from: None, to: read.node, sent: read.invoked, ..messages(1).messages.remove(0) };
+    let mut page = |count| {
+        let messages = vec![Message { label: "get".into(), ..request.clone() }; count];
+        record.messages =
+            Some(Messages { until: Nanos::from_millis(3_377), left_out: 0, messages });
+        render_html(&trial, &record)
+    };
+    assert!(page(1).contains(">F · clients → n4: get") && page(1).contains(">partition #1: {"));
+    assert!(!page(2).contains("F · clients"), "either may be the request");
+}

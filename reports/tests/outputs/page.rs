@@ -111,9 +111,9 @@ fn the_violation_follows_the_verdict() {
         let ids = sections.flat_map(|tag| tag.attributes).filter(|it| it.0 == "id");
         ids.map(|(_, id)| id).take(3).collect()
     };
-    assert_eq!(sections(synthetic::demo()), ["verdict", "counterexample-1", "checks"]);
-    assert_eq!(sections(synthetic::invariant()), ["verdict", "messages", "checks"]);
-    assert_eq!(sections(synthetic::valid(5, 50)), ["verdict", "checks", "when"]);
+    assert_eq!(sections(synthetic::demo()), ["verdict", "counterexample-1", "when"]);
+    assert_eq!(sections(synthetic::invariant()), ["verdict", "when", "details"]);
+    assert_eq!(sections(synthetic::valid(5, 50)), ["verdict", "when", "details"]);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Pages of a store: filters, paging, the comparison, the figures of trends, hostile texts.
 
+use tribunal_history::known::Sighting;
 use tribunal_history::{Nanos, RunFigures, RunLine, RunState};
 use tribunal_reports::Style;
 use tribunal_reports::store_pages::{
@@ -259,4 +260,24 @@ fn hostile_texts_and_huge_numbers_stay_text() {
     }
     pages.extend(run_table(&[run], &bad(), Style::PLAIN));
     assert!(pages.iter().all(|page| !page.contains(['\u{1b}', '\u{202e}'])));
+}
+
+#[test]
+fn findings_are_listed_once_and_the_new_ones_first() {
+    let of =
+        |system: &'static str, day| run(&invalid(), (day, day), |it| it.system = system.into());
+    let mut known = of("known-one", 9);
+    let sighting = Sighting { title: "title".into(), note: Some(String::new()) };
+    std::sync::Arc::make_mut(&mut known.line).points.push(sighting.into_point());
+    let runs =
+        vec![of("older", 1), of("newer", 2), of("older", 3), run(&valid(), (4, 4), |_| {}), known];
+    let page =
+        render_runs(&Catalog { runs, ..Catalog::default() }, &Query::default(), Site::Served);
+    let list = page.split("<ul class=\"store-findings\">").nth(1).unwrap();
+    let rows: Vec<&str> = list.split("</ul>").next().unwrap().split("<li>").skip(1).collect();
+    let expected = [["✗ newer", "1 run<"], ["✗ older", "2 runs<"], ["known known-one", "1 run<"]];
+    assert_eq!(rows.len(), expected.len());
+    for (row, texts) in rows.iter().zip(expected) {
+        assert!(texts.iter().all(|it| row.contains(it)), "{row}");
+    }
 }

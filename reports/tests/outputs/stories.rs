@@ -3,11 +3,12 @@
 use serde_json::{from_str, from_value, json};
 use tribunal_history::extent::{Course, extent};
 use tribunal_history::{
-    DetailKind, FaultFamily, FaultId, FaultKind, FaultRecord, Function, Injection, LinkFault,
-    LogMatch, Nanos, NodeEvent, NodeId, NodeState, Note, Operation, Outcome, ProcessId, Record,
-    Role, Trial, WitnessOperation,
+    DetailKind, DiskFault, EventKindName, FaultFamily, FaultId, FaultKind, FaultProfile,
+    FaultRecord, Finding, Function, Injection, LinkFault, LogMatch, Nanos, NodeEvent, NodeId,
+    NodeState, Note, Operation, Outcome, PlannedKind, ProcessId, Record, Role, Trial,
+    WitnessOperation,
 };
-use tribunal_reports::{Style, brief_terminal};
+use tribunal_reports::{Style, terminal};
 
 use crate::synthetic;
 
@@ -82,7 +83,7 @@ impl Run {
 
     #[track_caller]
     fn tells(&self, present: &[&str], absent: &[&str]) {
-        let text = brief_terminal(&self.0, &self.1, Style::PLAIN);
+        let text = terminal(&self.0, &self.1, Style::PLAIN);
         assert!(present.iter().all(|it| text.contains(it)), "{text}");
         assert!(!absent.iter().any(|it| text.contains(it)), "{text}");
     }
@@ -106,16 +107,19 @@ fn stale_reads_are_counted_on_all_keys_until_they_end() {
 fn a_loss_names_the_node_that_acknowledged() {
     let steps = "3 n1 add 0 1 1 !; 4 n1 add 1 2 2; 5 n1 add 0 3 no; 6 n2 add 0 4 4; \
                  25 n3 read 0 null [4] !; 26 n3 read 1 null []; 27 n1 add 0 5 5";
-    let mut run = Run::new("lost element", steps);
-    run.0.findings[0].summary = "key 0 lost an element".into();
+    let run = Run::new("lost element", steps);
     assert_eq!(run.measured(), (Some(2), Course::Lasting));
-    run.tells(&["Key 0 lost an element\n", "n1 acknowledged 2 additions on 2 keys"], &[]);
+    run.tells(
+        &["after n1 had acknowledged “add 0 1”\n", "n1 acknowledged 2 additions on 2 keys"],
+        &[],
+    );
 }
 
 #[test]
 fn an_element_that_shows_later_is_not_missing() {
     let steps = "3 n1 add 0 1 1 !; 5 n3 read 0 null [] !; 25 n3 read 0 null [1]";
-    Run::new("lost element", steps).tells(&["n3 served 1 stale read", "it ended"], &["missing"]);
+    Run::new("lost element", steps)
+        .tells(&["n3 served 1 stale read", "later reads were not stale"], &["missing"]);
 }
 
 #[test]
@@ -171,19 +175,15 @@ fn two_leaders_are_told_instead_of_a_guess() {
 }
 
 #[test]
-fn a_background_delay_is_not_in_the_headline() {
+fn a_background_delay_yields_to_kills() {
     let mut run = Run::new("stale read", STALE);
     let delay = LinkFault::Packet(from_value(json!({"delay": 1_000_000})).unwrap());
     run.fault(FaultFamily::Packet, FaultKind::Link(delay), [0, 20]);
     run.fault(FaultFamily::Kill, FaultKind::Kill, [1, 2]);
-    run.tells(&[": stale read\n", "kill #2 took n1 and n2 down"], &[]);
+    run.tells(&["kill #2 took n1 and n2 down"], &[]);
     run.fault(FaultFamily::Kill, FaultKind::Kill, [5, 6]);
     run.tells(
-        &[
-            "after kill #3, among other faults\n",
-            "kill #2 at 1.000 s also came",
-            "not shown to be the cause",
-        ],
+        &["\n  Kill #3 took", "kill #2 at 1.000 s also came", "not shown to be the cause"],
         &[],
     );
 }
@@ -196,7 +196,7 @@ fn a_power_cut_that_discarded_data_is_named_first() {
         run.fault(FaultFamily::Power, FaultKind::Power, span).injection =
             Some(Injection::Installed(evidence));
     }
-    run.tells(&["stale read, after power #1 and power #2\n", "(n2: 12 bytes discarded: wal)"], &[]);
+    run.tells(&["fault        power #1", "(it discarded data of n2); power #2"], &[]);
 }
 
 #[test]
@@ -215,11 +215,11 @@ fn stale_reads_that_the_checker_allows_are_not_counted() {
 }
 
 #[test]
-fn a_fault_after_the_first_case_is_not_in_the_headline() {
+fn a_case_before_the_first_fault_is_told() {
     let steps = "3 n2 write 0 7 7 !; 4 n1 read 0 null null; 9 n1 read 0 null null !";
     let mut run = Run::new("stale read", steps);
     run.fault(FaultFamily::Kill, FaultKind::Kill, [5, 6]);
-    run.tells(&[": stale read\n", "beginning before any fault"], &[]);
+    run.tells(&["beginning before any fault"], &[]);
 }
 
 #[test]
@@ -249,14 +249,14 @@ fn a_pause_elsewhere_does_not_hide_a_kill() {
         .links
         .clear();
     run.fault(FaultFamily::Kill, FaultKind::Kill, [8, 9]);
-    run.tells(&[", after pause #1 and kill #2\n"], &[]);
+    run.tells(&["Pause #1 froze", "; kill #2 took"], &[]);
     let legal = from_value(json!([{"operation": 1, "state": "{1}"}])).unwrap();
     run.0.findings[0].witness.as_mut().unwrap().order = legal;
-    run.tells(&["element, after kill #2\n"], &["froze"]);
+    run.tells(&["\n  Kill #2 took"], &["froze"]);
     run.fault(FaultFamily::Pause, FaultKind::Pause, [11, 13]);
-    run.tells(&[" under pause #3, after kill #2\n"], &[]);
+    run.tells(&["\n  Kill #2 took", "; pause #3 froze"], &[]);
     run.fault(FaultFamily::Kill, FaultKind::Kill, [9, 10]);
-    run.tells(&[", among other faults\n"], &[]);
+    run.tells(&["also came before the violation"], &[]);
 }
 
 #[test]
@@ -265,7 +265,7 @@ fn a_node_may_serve_before_it_is_found_ready() {
     run.fault(FaultFamily::Kill, FaultKind::Kill, [5, 10]);
     run.state(10, 1, NodeState::Running);
     run.state(10, 2, NodeState::Running);
-    run.tells(&["stale read, after kill #1\n", "with a restart by 10.000 s"], &[]);
+    run.tells(&["with a restart by 10.000 s"], &[]);
 }
 
 #[test]
@@ -280,7 +280,7 @@ fn a_headline_tells_a_loss_from_a_delay() {
     let steps = "1 n1 enqueue 0 1 1 !; 2 n1 enqueue 0 2 2 !; 25 n1 drain 0 null [2] !";
     Run::new("out of order", steps).tells(&["(acknowledged elements went missing)\n"], &[]);
     let steps = format!("{FORGOTTEN}; 25 n3 read 0 null [1]");
-    Run::new("lost element", &steps).tells(&["(later reads were right again)\n"], &[]);
+    Run::new("lost element", &steps).tells(&["\n  Stale read on key"], &[]);
 }
 
 #[test]
@@ -317,9 +317,11 @@ fn a_fatal_line_is_told_and_is_no_second_crash() {
         text: "FATAL".into(),
     });
     run.tells(&["n2 logged at least 1 fatal line"], &[]);
-    run.0.findings[0].anomaly = "unasked exit".into();
-    run.0.findings[0].summary = "n2 exited unexpectedly, and 1 more".into();
-    run.tells(&["unexpectedly (the logs have 1 fatal line)\n"], &[]);
+    let finding = &mut run.0.findings[0];
+    (finding.checker, finding.anomaly) = ("no-crash".into(), "unasked exit".into());
+    finding.summary = "n2 exited unexpectedly, and 1 more".into();
+    run.state(3, 2, NodeState::Down);
+    run.tells(&["n2 exited at 3.000 s unexpectedly\n"], &["1 more"]);
 }
 
 #[test]
@@ -345,12 +347,12 @@ fn an_ending_is_open_until_the_stale_node_reads_again() {
 }
 
 #[test]
-fn a_headline_picks_none_of_three_power_cuts() {
+fn all_three_power_cuts_before_a_loss_are_named() {
     let mut run = Run::new("lost element", "3 n1 add 0 1 1 !; 25 n1 read 0 null [] !");
     for at in [4, 8, 12] {
         run.fault(FaultFamily::Power, FaultKind::Power, [at, at + 1]);
     }
-    run.tells(&["element, after several faults\n", "power #1 at 4.000 s also came before"], &[]);
+    run.tells(&["power #1 at 4.000 s also came before"], &[]);
 }
 
 #[test]
@@ -364,8 +366,8 @@ fn the_fault_of_an_earlier_case_is_told() {
         run.fault(FaultFamily::Pause, FaultKind::Pause, [10, 11]);
         run
     };
-    with("[2]").tells(&["after pause #2\n"], &["pause #1"]);
-    with("[]").tells(&["after pause #2, among other faults\n", "pause #1 at 2.000 s"], &[]);
+    with("[2]").tells(&["Pause #2 froze"], &["pause #1"]);
+    with("[]").tells(&["Pause #2 froze", "pause #1 at 2.000 s"], &[]);
 }
 
 #[test]
@@ -399,4 +401,69 @@ fn a_fault_before_the_counterexample_has_its_own_time() {
     let mut run = Run::new("lost element", FORGOTTEN);
     run.fault(FaultFamily::Kill, FaultKind::Kill, [1, 2]);
     run.tells(&["healed at 2.000 s"], &[]);
+}
+
+#[test]
+fn a_power_cut_is_told_by_what_the_accused_node_lost() {
+    let with = |evidence: &str| {
+        let mut run = Run::new("stale read", "3 n1 write 0 7 7 !; 9 n2 read 0 null null !");
+        run.fault(FaultFamily::Power, FaultKind::Power, [4, 5]).injection = Some(
+            Injection::Installed(format!("n1: killed, 90 bytes discarded: stats; {evidence}")),
+        );
+        run
+    };
+    with("n2: killed, 3 bytes discarded: wal").tells(&["(n2: 3 bytes discarded: wal;"], &["stats"]);
+    with("n2: killed, nothing discarded").tells(&["(it discarded data of n1)"], &["stats"]);
+}
+
+#[test]
+fn an_aborted_read_names_the_fault_before_its_abort() {
+    let mut run = Run::new("aborted read", "3 n1 send 0 7 no !; 25 n1 poll 0 0 [[0,7]] !");
+    run.0.findings[0].witness.as_mut().unwrap().operations[0].outcome = EventKindName::Fail;
+    run.fault(FaultFamily::Kill, FaultKind::Kill, [1, 2]);
+    run.fault(FaultFamily::Pause, FaultKind::Pause, [10, 11]);
+    run.tells(&["Kill #1 took"], &[]);
+}
+
+#[test]
+fn the_earlier_of_a_crash_and_a_stale_read_is_told() {
+    for (second, sentence) in [(5, "\n\n  n2 exited at 5.000 s"), (15, "\n\n  Stale read")] {
+        let mut run = Run::new("stale read", STALE);
+        run.state(second, 2, NodeState::Down);
+        let (checker, anomaly) = ("no-crash".into(), "unasked exit".into());
+        let (at, stale) = (Some(Nanos::from_secs(second)), run.0.findings[0].clone());
+        run.0.findings.push(Finding { checker, anomaly, at, witness: None, ..stale });
+        run.tells(&[sentence], &[]);
+    }
+}
+
+#[test]
+fn a_stale_read_hides_neither_other_keys_nor_an_outage() {
+    let mut run = Run::new("stale read", STALE);
+    run.0.findings[0].summary =
+        "2 of 3 keys are not linearizable: key 0 showed an older state".into();
+    run.0.gates.push(tribunal_history::GateKind::Recovery.check(false, "not n1", ""));
+    let text = tribunal_reports::brief_terminal(&run.0, &run.1, Style::PLAIN);
+    for fact in ["keys     2 of 3 keys are not linearizable\n", "also     not every node served"] {
+        assert!(text.contains(fact), "{text}");
+    }
+}
+
+#[test]
+fn a_restart_for_read_errors_counts_although_no_read_failed() {
+    let mut run = Run::new("stale read", STALE);
+    let fault = run.fault(FaultFamily::Disk, FaultKind::Disk(DiskFault::ReadError), [5, 6]);
+    (fault.planned.kind, fault.effective) = (PlannedKind::Disk(DiskFault::ReadError), Some(false));
+    assert_eq!(FaultProfile::recorded(&run.1.faults).families, [FaultFamily::Disk]);
+    run.tells(&["\n  Disk #1"], &[]);
+}
+
+#[test]
+fn the_fault_during_a_lost_change_is_told_before_later_ones() {
+    let mut run =
+        Run::new("lost element", "3 n1 add 0 1 1 !; 9 n2 add 0 2 2 !; 12 n2 read 0 0 [2] !");
+    for span in [[2, 4], [8, 10], [11, 13]] {
+        run.fault(FaultFamily::Pause, FaultKind::Pause, span);
+    }
+    run.tells(&["\n  Pause #1 froze"], &[]);
 }

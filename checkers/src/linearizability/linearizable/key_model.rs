@@ -6,7 +6,7 @@ use tribunal_history::{Call, Completion, Nanos, Values, Witness};
 
 use super::verdicts::KeyVerdict;
 use super::{Ground, Judge};
-use crate::linearizability::decide::{Decided, decide_spaced, decide_spaced_with};
+use crate::linearizability::decide::{Decided, Proof, decide_spaced, decide_spaced_with};
 use crate::linearizability::engine::Aim;
 use crate::linearizability::interval::moment;
 use crate::linearizability::notation::Shrunk;
@@ -32,6 +32,9 @@ pub(super) trait KeyModel: Sync {
         members: &[usize],
         budget: &Budget<'_>,
     ) -> Result<(Decided, Core), Malformed>;
+
+    /// Moment at which a proof is complete. Of several keys, the earliest violation is explained.
+    fn end_of(&self, calls: &[Call], ground: &Ground) -> u64;
 
     /// Counterexample of a key in violation; `None` if trying every order refutes it.
     fn counterexample(
@@ -78,6 +81,17 @@ impl<N: Notation> KeyModel for N {
             Some(engine) => decide_spaced_with(&Typed::new(self, &operations), budget, engine),
         };
         Ok((decided, core))
+    }
+
+    fn end_of(&self, calls: &[Call], (proof, core): &Ground) -> u64 {
+        let core: &Vec<Interval<N>> = core.downcast_ref().expect("invariant: this model decided");
+        match proof {
+            Proof::Until(until) | Proof::Part(_, until) => *until,
+            Proof::Core => {
+                let completed = core.iter().filter(|it| !it.is_pending());
+                completed.map(|it| moment(calls[it.call].completed)).max().unwrap_or(NEVER)
+            }
+        }
     }
 
     fn counterexample(

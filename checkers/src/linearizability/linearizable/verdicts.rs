@@ -110,9 +110,8 @@ impl<'a> Verdicts<'a> {
         self.keys.iter().find(|key| key.verdict() == verdict)
     }
 
-    /// First key in violation, with its position.
-    pub(super) fn first_bad(&self) -> Option<(usize, &KeyVerdict)> {
-        self.keys.iter().enumerate().find(|(_, key)| key.verdict() == Verdict::Invalid)
+    pub(super) fn keys(&self) -> impl Iterator<Item = &KeyVerdict> {
+        self.keys.iter()
     }
 
     /// Finding about all keys, without the counterexample. If the judgement of a key shows a defect

@@ -176,7 +176,7 @@ impl Blocks {
             *other != number && first_end < block.last_begin && block.first_end < last_begin
         };
         if self.blocks.iter().any(clashes) {
-            return Err("two values were each present before the other".into());
+            return Err("an older value came back".into());
         }
         Ok(())
     }

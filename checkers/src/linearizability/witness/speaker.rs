@@ -137,6 +137,9 @@ fn furthest(
 ) -> Vec<String> {
     let names: Vec<_> = order.iter().filter_map(|position| name(*position, shown)).collect();
     let mut lines = vec![match names.len() {
+        0 if shown.len() == 1 => {
+            format!("without the operations that cannot explain it, the state is {state};")
+        }
         0 => format!("at first the state is {state};"),
         _ => {
             format!(

@@ -171,7 +171,7 @@ fn about(run: &ListedRun) -> String {
     let verdict = line.verdict.headline();
     let state = match line.state {
         RunState::Running => "running or killed".to_owned(),
-        RunState::HarnessError => "HARNESS ERROR".to_owned(),
+        RunState::HarnessError => "ERROR".to_owned(),
         RunState::Interrupted => format!("{verdict} (interrupted)"),
         RunState::Finished => verdict.to_owned(),
     };

@@ -18,7 +18,7 @@ const WIDTH_MAX: usize = 130;
 const NOT_STARTED: [i32; 2] = [126, 127];
 
 /// Number of columns for the text: `COLUMNS`, or those of the terminal.
-pub(super) fn width() -> usize {
+pub(crate) fn width() -> usize {
     let given = env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
     given.or_else(columns).unwrap_or(WIDTH_DEFAULT).clamp(WIDTH_MIN, WIDTH_MAX)
 }

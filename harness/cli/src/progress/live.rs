@@ -69,7 +69,7 @@ impl LiveProgress {
         }
         self.line = (Some(phase), next_line(now));
         output::progress(format!("  {:11} {words}", phase.as_str()));
-        if let Some(known) = known_so_far(now).filter(|_| is_due) {
+        if let Some(known) = known_so_far(now).filter(|_| is_due && now.violation.is_none()) {
             output::progress(format!("  {:11} {known}", "so far"));
         }
     }
@@ -126,12 +126,10 @@ fn describe(now: &Progress, plan: &Plan, per_second: u64) -> String {
         format!("{:02}:{:02}", seconds / 60, seconds % 60)
     };
     let mut parts = Vec::new();
+    // The time of the history, which the result uses too.
     match (now.phase, now.load_began) {
-        (Some(Phase::Load), Some(began)) if now.now - began > plan.time_limit => {
-            parts.push(clock(now.now - began))
-        }
-        (Some(Phase::Load), Some(began)) => {
-            parts.push(format!("{} / {}", clock(now.now - began), clock(plan.time_limit)));
+        (Some(Phase::Load), Some(began)) if now.now - began <= plan.time_limit => {
+            parts.push(format!("{} / {}", clock(now.now), clock(began + plan.time_limit)));
         }
         _ => parts.push(clock(now.now)),
     }

@@ -19,9 +19,9 @@ fn long_test_a_run_without_faults_shrinks_to_a_few_operations() {
     for (system, anomaly, size) in SYSTEMS {
         let tribunal = Tribunal::new();
         let run = ["run", "--cluster", "sim", "--system", system, "--nemesis", "none"];
-        let run = [&run[..], &["--seed", "1", "--time-limit", "5s"]].concat();
+        let run = [&run[..], &["--seed", "1", "--time-limit", "5s", "-v"]].concat();
         tribunal.call(&run).exits(1).prints(anomaly);
-        tribunal.call(&["shrink", "latest", "--time-limit", "20s"]).exits(1).prints(anomaly);
+        tribunal.call(&["shrink", "latest", "--time-limit", "20s", "-v"]).exits(1).prints(anomaly);
         let plan = std::fs::read(tribunal.store().join("latest/plan.json")).expect("a plan");
         let plan: Value = serde_json::from_slice(&plan).expect("JSON");
         let operations = plan["script"]["operations"].as_array().expect("operations").len();

@@ -111,7 +111,7 @@ fn long_test_a_batch_stops_at_its_first_failure() {
     // On a busy machine a run may be inconclusive, which this test accepts.
     let ten = ["--runs", "10", "--fail-on", "invalid"];
     let ended = tribunal.call(&[WITH_BUG, &ten].concat()).exits(1);
-    ended.prints("INVALID").prints("of 10 runs were made").prints("linearizable");
+    ended.prints("INVALID").prints("of 10 runs were made").prints(" on key ");
     let lines = log_lines(&tribunal);
     let (last, before) = lines.split_last().expect("runs");
     assert_eq!(last["exit"], 1);
@@ -196,7 +196,7 @@ fn a_missing_requirement_ends_the_batch_at_once() {
     assert_eq!(lines.len(), 1, "the batch does not try the other seeds");
     assert_eq!(lines[0]["exit"], 69);
     let stdout = String::from_utf8_lossy(&output.stdout);
-    assert!(stdout.starts_with("HARNESS ERROR"), "{stdout}");
+    assert!(stdout.starts_with("ERROR"), "{stdout}");
     assert!(stdout.contains("1 of 3 runs were made: "), "{stdout}");
     // A single run reports the same error as JSON.
     let mut command = tribunal.command(&["run", "--cluster", "docker", "--format", "json"]);
@@ -241,7 +241,7 @@ fn a_run_that_cannot_start_ends_the_batch_with_its_table() {
     std::fs::remove_dir(tribunal.store().join("runs")).expect("it is empty");
     std::fs::write(tribunal.store().join("runs"), "").expect("a file");
     let ended = tribunal.call(&[QUICK, &["--runs", "3"]].concat()).exits(69);
-    ended.prints("HARNESS ERROR").prints("0 of 3 runs were made").prints("help:");
+    ended.prints("ERROR").prints("0 of 3 runs were made").prints("help:");
     let document = |batch: &PathBuf| std::fs::read_to_string(batch.join("batch.json")).expect("it");
     let batches = entries(&tribunal, "batches");
     let broken = batches.iter().find(|batch| document(batch).contains("\"missing\": \"0 of 3"));

@@ -6,7 +6,7 @@ mod own_programs;
 use crate::support::{Ended, Tribunal};
 
 fn simulate(tribunal: &Tribunal, flags: &str) -> Ended {
-    let command = format!("run --cluster sim --seed 3 {flags}");
+    let command = format!("run --cluster sim --seed 3 -v {flags}");
     tribunal.call(&command.split(' ').collect::<Vec<_>>())
 }
 
@@ -22,9 +22,9 @@ fn long_test_a_stale_read_names_its_rule_its_node_and_its_fault() {
     let ended = ended.prints("rule         linearizable: each operation takes effect once");
     let ended = ended.prints("minority side of partition #").prints("the violation goes away");
     assert!(!ended.stdout.contains("took effect more than once"), "{}", ended.stdout);
-    assert!(!ended.stdout.contains("every fault healed"), "{}", ended.stdout);
+    assert!(!tribunal.call(&["check", "latest"]).stdout.contains("every fault healed"));
     tribunal.call(&["check", "latest", "-v"]).exits(1).prints("every fault healed ✓");
-    tribunal.call(&["shrink", "--time-limit", "1s"]).exits(1).prints("INVALID  register: ");
+    tribunal.call(&["shrink", "--time-limit", "1s"]).exits(1).prints("INVALID  raft: register: ");
 }
 
 #[test]

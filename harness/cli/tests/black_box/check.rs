@@ -258,7 +258,7 @@ fn a_truncated_history_is_unknown_or_invalid() {
     let bad = good + &line("invoke", "read", "null", 1) + &line("ok", "read", "7", 1) + "{\"";
     let bad = tribunal.file("bad.jsonl", &bad);
     let bad = tribunal.call(&["check", bad.to_str().expect("UTF-8")]).exits(1);
-    bad.prints("A  client 1  read → 7  ok    line 3 – line 4");
+    bad.prints("✗ A  line 3 – line 4  client 1  read → 7");
 }
 
 #[test]
@@ -275,7 +275,7 @@ fn a_counterexample_is_printed_with_its_argument() {
     let ended = tribunal.call(&["check", &foreign("etcd_000.log")]).exits(1);
     let shown: Vec<&str> = ended.stdout.lines().map(str::trim_start).collect();
     let of = |start: &str| shown.iter().filter(|line| line.starts_with(start)).count();
-    assert!(of("A  client") == 1 && of("B  client") == 1, "{}", ended.stdout);
+    assert!(of("A  line") == 1 && of("B  line") == 1, "{}", ended.stdout);
     assert!(ended.stdout.contains("a contradiction\n"), "{}", ended.stdout);
     assert!(!ended.stdout.contains("0.000"), "{}", ended.stdout);
     let nowhere = [("sequential", 1), ("causal", 1), ("pram", 1), ("regular", 1)];
@@ -285,7 +285,10 @@ fn a_counterexample_is_printed_with_its_argument() {
     for (model, exit) in nowhere {
         let args = ["check", file.to_str().expect("UTF-8"), "--initial", "nil", "--model", model];
         let ended = tribunal.call(&args);
-        ended.exits(exit).prints("A  client 0  read → 7").prints("a contradiction");
+        ended
+            .exits(exit)
+            .prints("A  line 1 – line 2  client 0  read → 7")
+            .prints("a contradiction");
     }
 }
 

@@ -38,7 +38,7 @@ fn long_test_no_batch_or_hunt_passes_beside_the_data() {
     for command in ["run", "hunt"] {
         let mut words = vec![command, "--system", file.parent().unwrap().to_str().unwrap()];
         words.extend("--nemesis power --runs 2 --time-limit 5s --seed 1".split(' '));
-        tribunal.call(&words).exits(2).prints("faults reach the data");
+        tribunal.call(&words).exits(2).prints("reach the data");
     }
 }
 
@@ -66,7 +66,7 @@ fn slow_test_a_claim_covers_only_its_kinds_of_disk_faults() {
     run(&tribunal, &system, &full_disk(), "").exits(0);
     tribunal.call(&["check", "latest"]).exits(0);
     let slow = [("disk", json!({ "disk": { "slow": { "by": 1000 } } }))];
-    run(&tribunal, &system, &slow, "").exits(2).prints("outside the claim: disk:slow");
+    run(&tribunal, &system, &slow, "").exits(2).prints("does not cover these faults: disk:slow");
 }
 
 #[test]
@@ -88,9 +88,10 @@ fn slow_test_an_error_excuses_no_start_after_its_heal() {
     // The second start misbehaves once it has stored a further write.
     let wait = "mkdir first || (s=$(cat appendonly*/*incr* | wc -c); \
                 until [ $(cat appendonly*/*incr* | wc -c) -gt $((s + 200)) ]; do sleep 0.02; done";
-    for (act, anomaly) in
-        [("kill -USR2 $$", "unasked exit"), ("echo REDIS BUG REPORT START", "fatal log line")]
-    {
+    for (act, anomaly) in [
+        ("kill -USR2 $$", "unexpectedly (signal SIGUSR2)"),
+        ("echo REDIS BUG REPORT START", "logged a fatal line"),
+    ] {
         let system = after(&format!("{wait}; {act}) & :"));
         run(&Tribunal::new(), &system, &full_disk(), "--recovery-limit 2s")
             .exits(1)

@@ -50,7 +50,7 @@ fn long_test_a_correct_application_is_valid_and_its_database_is_spared() {
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn long_test_a_cut_from_an_unharmed_database_shows_a_stale_cache() {
     if has_program("python3") {
-        let flags = "--option cache=1 --stop-on-violation --time-limit 60s";
+        let flags = "--option cache=1 --stop-on-violation --time-limit 60s -v";
         run(&Tribunal::new(), &[], flags).exits(1).prints("(app, ");
     }
 }

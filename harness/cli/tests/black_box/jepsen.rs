@@ -146,8 +146,8 @@ fn each_key_is_exported_alone_with_the_faults() {
 
 #[test]
 fn help_begins_with_the_purpose_and_has_groups() {
-    let help = call(&Tribunal::new(), "--help").exits(0).prints("Examine a run:\n  check ");
+    let help = call(&Tribunal::new(), "--help").exits(0).prints("Examine a run:\n  shrink ");
     assert!(help.stdout.starts_with("Tests distributed systems"), "{}", help.stdout);
-    assert!(!help.prints("\n  completions ").stdout.contains("watchdog"));
+    assert!(!help.prints(" completions").stdout.contains("watchdog"));
     call(&Tribunal::new(), "run --help").prints("Faults:\n      --nemesis ").prints("--system ./");
 }

@@ -98,7 +98,7 @@ fn a_known_finding_excuses_nothing_else_of_its_run() {
     let project = Project::knowing(ENTRY);
     project.stale("run --seed 3 --threshold throughput>100000").exits(5);
     project.stale("run --seed 3 --stop-on-violation").exits(2).prints("load after the known");
-    let reason = "Beside a known finding: Not known: load after the known finding";
+    let reason = "Beside a known finding: The gate “load after the known finding” failed";
     assert!(
         project.read("store/runs.jsonl").contains(reason),
         "{}",

@@ -19,6 +19,7 @@ mod evidence;
 mod excuses;
 mod explore;
 mod fault_times;
+mod first_lines;
 mod from_compose;
 mod github;
 mod groups;

@@ -26,12 +26,16 @@ fn files(folder: &Path, ending: &str) -> Vec<PathBuf> {
 #[test]
 fn every_page_of_docs_is_a_topic() {
     let (docs, list) = (root().join("docs"), help(&[]).exits(0).stdout);
-    let pages = files(&docs, ".md");
+    let (pages, design) = (files(&docs, ".md"), help(&["design"]).exits(0).stdout);
     assert!(pages.len() > 30, "{pages:?}");
     for page in pages.iter().filter(|it| !it.ends_with("SUMMARY.md")) {
         let name = page.strip_prefix(&docs).expect("below docs").to_str().expect("UTF-8");
         let topic = name.trim_end_matches(".md").trim_end_matches("/README");
-        assert!(list.contains(&format!("\n{topic} ")), "{topic} is not listed");
+        let is_listed = match topic.starts_with("design/") {
+            true => design.contains(topic),
+            false => list.contains(&format!("\n{topic} ")),
+        };
+        assert!(is_listed, "{topic} is not listed");
         let shown = help(&[topic]).exits(0).stdout;
         // Layout changes marks and spaces, and drops the targets of links, but no other word.
         let source = fs::read_to_string(page).expect("a page");
@@ -61,7 +65,7 @@ fn a_section_is_shown_alone() {
 
 #[test]
 fn commands_have_their_help() {
-    help(&[]).exits(0).prints("\ndoctor ");
+    help(&[]).exits(0).prints("`tribunal --help`");
     help(&["run"]).exits(0).prints("Usage: tribunal run").prints("--nemesis").prints("--store");
     let flags = Ended::of(Tribunal::new().command(&["check", "--help"]).env("COLUMNS", "100"));
     assert_eq!(help(&["check"]).exits(0).stdout.trim_end(), flags.stdout.trim_end());

@@ -81,7 +81,7 @@ fn locks_and_ids_run_with_every_claim_of_raft() {
         };
         call("--nemesis kill").exits(0);
         call("--nemesis kill --option reads=lease").exits(0);
-        call("--nemesis wipe").exits(2).prints("outside the claim: disk-loss");
+        call("--nemesis wipe").exits(2).prints("does not cover these faults: disk-loss");
     }
 }
 

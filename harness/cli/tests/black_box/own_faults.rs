@@ -123,7 +123,7 @@ fn a_refused_start_is_no_evidence_and_wipes_nothing() {
     let tables = fault("remove", "node = 'stops'\nwipe = true\nstart = $(echo no quorum; exit 1)");
     run(&tribunal, &tables, json!([{ "own": "remove" }]), "")
         .exits(2)
-        .prints("remove faults installed");
+        .prints("No remove fault had an effect");
     assert_evidence(&tribunal, 1, &["skipped", "exit status 1: no quorum"]);
     assert_eq!(stored(&tribunal, "nodes/n1/starts"), "old\n");
 }
@@ -217,7 +217,7 @@ fn a_heal_outlasts_other_faults_and_may_fail_after_them() {
         { "own": "late", "lasts": "1ms" },
         { "own": "never", "lasts": "1ms" },
     ]);
-    run(&tribunal, &tables, faults, "").exits(2).prints("every fault healed");
+    run(&tribunal, &tables, faults, "").exits(2).prints("ot every fault was healed");
     assert_evidence(&tribunal, 2, &["exit status 0 in attempt", "PONG"]);
     assert_evidence(&tribunal, 3, &["indeterminate", "broken"]);
 }
@@ -234,7 +234,9 @@ fn long_test_only_a_claim_that_names_a_wipe_is_violated_by_it() {
     // The claim lacks `idle`, which does not count because it has no effect.
     let faults = json!([{ "own": "erase", "at": "800ms" }, { "own": "idle" }]);
     let tribunal = Tribunal::new();
-    run(&tribunal, &tables, faults.clone(), "").exits(2).prints("outside the claim: erase");
+    run(&tribunal, &tables, faults.clone(), "")
+        .exits(2)
+        .prints("does not cover these faults: erase");
     run(&tribunal, &(tables + claim), faults, "").exits(1);
     tribunal.call(&["check", "latest"]).exits(1);
 }

@@ -70,8 +70,13 @@ fn long_test_correct_seats_are_valid_but_only_with_their_model() {
         return;
     }
     let tribunal = Tribunal::new();
-    run(&tribunal, SEATS, &["--time-limit", "2s"]).exits(0).prints("check latest --system");
+    run(&tribunal, SEATS, &["--time-limit", "2s"]).exits(0);
     let stored = |name| fs::read_to_string(tribunal.store().join("latest").join(name)).unwrap();
+    let summary = stored("summary.md");
+    assert!(
+        summary.lines().any(|it| it.contains(" check ") && it.contains("--system")),
+        "{summary}"
+    );
     assert!(stored("history.jsonl").contains(r#""f":"hold","key":"1A","value":{"by":"#));
     assert!(!["plan.json", "test.json", "run.json"].map(stored).concat().contains("model.py"));
     tribunal.call(&["check", "latest", "--system", SEATS]).exits(0);
@@ -236,4 +241,36 @@ fn a_model_program_needs_a_change_and_a_read() {
             check(&history, "model", (model, "")).exits(code);
         }
     }
+}
+
+#[test]
+fn a_counterexample_keeps_the_write_of_a_late_value() {
+    if !has_program("python3") {
+        return;
+    }
+    let model = r#"
+import json, sys
+for request in map(json.loads, sys.stdin):
+    state = request.get("state")
+    if request["type"] == "start":
+        answer = {"state": None, "reads": ["read"]}
+    elif request["f"] == "write":
+        answer = {"states": [state, request["value"]]}
+    else:
+        answer = {"states": [state] * (request.get("result", state) == state)}
+    print(json.dumps(answer | {"id": request["id"]}), flush=True)
+"#;
+    let steps = [("write", "7", "7"), ("read", "null", "null"), ("read", "null", "7")];
+    let lines = steps.map(|(f, argument, result)| {
+        let line =
+            |kind, value| format!(r#"{{"process":0,"type":"{kind}","f":"{f}","value":{value}}}"#);
+        line("invoke", argument) + "\n" + &line("ok", result) + "\n"
+    });
+    let tribunal = Tribunal::new();
+    let command = format!("python3 {}", tribunal.file("model.py", model).display());
+    let file = tribunal.file("history.jsonl", &lines.concat());
+    tribunal
+        .call(&["check", file.to_str().unwrap(), "--model-program", &command])
+        .exits(1)
+        .prints("  write ");
 }

@@ -139,14 +139,14 @@ fn removals_that_no_checker_judges_are_refused() {
     plan().exits(64).prints("use the workload or-set");
 }
 
-/// Replaces the server's `perform`. All nodes append their changes to one file, and node k sees a
+/// Replaces the server's `perform`. All nodes append a key's changes to one file, and node k sees a
 /// change after k times 100 ms. With `local-reads=1`, n3 and the others are cut apart.
 const LAGGING_NODES: &str = r#"
 import time
 def perform(body):
     request = json.loads(body)
     function, value = request["f"], request["value"]
-    path = os.path.join(os.path.dirname(__file__), "changes-" + LOCAL_READS)
+    path = os.path.join(os.path.dirname(__file__), f"changes-{LOCAL_READS}-{request['key']}")
     with open(path, "a+") as file:
         if function == "cas":
             return [-2 if value[0] == -1 else -1, value[1]]  # never the expected value

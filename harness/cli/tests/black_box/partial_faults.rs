@@ -180,7 +180,7 @@ fn slow_test_a_wipe_accuses_only_a_system_that_claims_it() {
         run(&tribunal, claim, json!([wipe(targets)]), &format!("--cluster virtual {flags}"))
     };
     wiped(CLAIM, "all", "--verify").exits(1).prints("repeats exactly");
-    wiped("", "all", "").exits(2).prints("outside the claim: disk-loss");
+    wiped("", "all", "").exits(2).prints("does not cover these faults: disk-loss");
     wiped(CLAIM, "one", "").exits(2).prints("last copy");
     wiped(CLAIM, "all", "--option log=no").exits(2).prints("wrote nothing");
 }

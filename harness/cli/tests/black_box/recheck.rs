@@ -47,9 +47,9 @@ fn slow_test_a_check_has_the_exit_code_of_its_run() {
         (
             "--seed 2 --system primary-backup-async --nemesis wipe",
             2,
-            "outside the claim: disk-loss",
+            "does not cover these faults: disk-loss",
         ),
-        ("--seed 1 --bug read.local_leader --nemesis isolate-leader", 1, "stale read"),
+        ("--seed 1 --bug read.local_leader --nemesis isolate-leader", 1, "Stale read"),
         // The run violates an invariant, but its history alone does not show the violation.
         (
             "--seed 1 --nodes 2 --bug append.no_backoff --nemesis kill,partition --time-limit 20s",
@@ -121,7 +121,7 @@ fn an_incomplete_run_never_passes() {
         run["state"] = json!("harness-error");
         run["harness_error"] = json!("no file can be opened");
     });
-    judged().exits(3).prints("HARNESS ERROR").prints("no file can be opened");
+    judged().exits(3).prints("ERROR").prints("no file can be opened");
 
     std::fs::write(folder.join("run.json"), "{\"schema_ver").unwrap();
     judged().exits(2).prints("run.json cannot be read");

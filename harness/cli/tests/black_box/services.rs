@@ -42,7 +42,7 @@ fn long_test_losses_that_a_claim_allows_are_expected() {
             "lost element",
         ),
     ] {
-        simulate(&Tribunal::new(), &format!("{flags} --fail-on invalid,harness"))
+        simulate(&Tribunal::new(), &format!("{flags} --fail-on invalid,harness -v"))
             .exits(0)
             .prints(&format!("{anomaly} (expected)"));
     }
@@ -109,7 +109,7 @@ fn repeated_ends_of_leases_do_not_flood_a_slow_log() {
 fn votes_that_cannot_come_in_time_are_no_lack_of_progress() {
     let run = "run --cluster sim --system two-phase-commit --seed 9 --nodes 3 --time-limit 2s \
                --nemesis none --option shards=raft --option timeout-ms=100 --option delay=uneven";
-    call(&Tribunal::new(), run).exits(2).prints("every node ok after the last heal");
+    call(&Tribunal::new(), run).exits(2).prints("Not every node served after the load");
 }
 
 #[test]

@@ -172,8 +172,8 @@ fn a_fault_outside_the_claim_makes_a_run_unknown() {
     let args = ["run", "--cluster", "sim", "--time-limit", "20s", "--seed", "2"];
     let wiped = tribunal
         .call(&[&args[..], &["--system", "primary-backup-async", "--nemesis", "wipe"]].concat());
-    let wiped = wiped.exits(2).prints("outside the claim: disk-loss");
-    wiped.prints("next     leave these out of --nemesis or --schedule, and run it again");
+    let wiped = wiped.exits(2).prints("does not cover these faults: disk-loss");
+    wiped.prints("next     leave these out of --nemesis or --schedule, or claim them");
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn an_expected_violation_does_not_fail_a_run() {
     let tribunal = Tribunal::new();
     let args = ["run", "--cluster", "sim", "--seed", "95", "--nemesis", "partition,wipe"];
     let args = [&args[..], &["--overlap"]].concat();
-    tribunal.call(&args).exits(0).prints("leader completeness (expected)");
+    tribunal.call(&[&args[..], &["-v"]].concat()).exits(0).prints("leader completeness (expected)");
     tribunal.call(&[&args[..], &["--strict-claim"]].concat()).exits(1).prints("INVALID");
 }
 
@@ -228,7 +228,7 @@ fn long_test_a_timeout_below_the_round_trip_is_no_violation() {
                    --nemesis none --time-limit 2s --option termination=quorum \
                    --option timeout-ms=10 --option delay=uneven";
     let args: Vec<&str> = command.split(' ').collect();
-    Tribunal::new().call(&args).exits(2).prints("every node ok after the last heal ✗");
+    Tribunal::new().call(&args).exits(2).prints("Not every node served after the load");
 }
 
 #[test]

@@ -109,7 +109,7 @@ fn the_final_reads_wait_for_a_step_after_the_last_heal() {
     let tribunal = Tribunal::new();
     let healed = |script| [step("repair", "healed", script, "group = 'db'")];
     let erases = healed("redis-cli -u redis://{address.db} flushall");
-    Ended::of(&mut run(&tribunal, "process", GROUPS, &erases)).exits(1).prints("not linearizable");
+    Ended::of(&mut run(&tribunal, "process", GROUPS, &erases)).exits(1).prints("had acknowledged");
     Ended::of(&mut run(&tribunal, "process", GROUPS, &healed("echo no $((6*7)); exit 1")))
         .exits(3)
         .prints("no 42");

@@ -82,7 +82,7 @@ fn slow_test_a_cut_loses_unsynced_writes_and_a_kill_does_not() {
         return;
     }
     let (tribunal, flags) = (Tribunal::new(), "--workload set --option appendfsync=no");
-    run(&tribunal, REDIS, &[("power", json!("power"))], flags).exits(1).prints("lost element");
+    run(&tribunal, REDIS, &[("power", json!("power"))], flags).exits(1).prints("Lost element");
     assert_evidence(&tribunal, &["bytes discarded: appendonly"]);
     // The second fault gives the node a disk, and meets no sync.
     let faults = [("kill", json!("kill")), ("disk", json!({ "disk": { "slow": { "by": 1000 } } }))];
@@ -114,7 +114,7 @@ fn a_fatal_line_before_a_disk_error_is_a_violation() {
     }
     let (tribunal, system) = (Tribunal::new(), after("echo REDIS BUG REPORT START"));
     let full = ("disk", json!({ "disk": { "no-space": { "room": 0 } } }));
-    run(&tribunal, &system, &[full], "").exits(1).prints("fatal log line");
+    run(&tribunal, &system, &[full], "").exits(1).prints("logged a fatal line");
     tribunal.call(&["check", "latest"]).exits(1);
 }
 
@@ -140,7 +140,7 @@ fn a_loss_that_the_disk_could_explain_is_unknown() {
     let (tribunal, flags) =
         (Tribunal::new(), "--workload set --option appendfsync=no --option disk-mb=1");
     let ended = run(&tribunal, &system, &[("power", json!("power"))], flags);
-    ended.exits(2).prints("calls of the nodes followed");
+    ended.exits(2).prints("reached its limit of 1 MiB");
     tribunal.call(&["check", "latest"]).exits(2);
 }
 

@@ -13,7 +13,7 @@ const ROWS: &[Row] = &[
         "starts-at-zero.edn",
         &[],
         2,
-        &["legal if every key began with 0: give `--initial 0`, or `--initial nil` if not"],
+        &["Legal if every key began with 0: give `--initial 0`, or `--initial nil` if not"],
     ),
     ("starts-at-zero.edn", &["--initial", "0"], 0, &["VALID"]),
     ("starts-at-zero.edn", &["--initial", "nil"], 1, &["INVALID"]),
@@ -21,7 +21,7 @@ const ROWS: &[Row] = &[
         "starts-differ.edn",
         &["--model", "register"],
         2,
-        &["legal if keys had initial values (5 in key 1, 6 in key 2): give `--initial-from"],
+        &["Legal if keys had initial values (5 in key 1, 6 in key 2): give `--initial-from"],
     ),
     ("starts-differ.edn", &["--model", "register", "--initial", "nil"], 1, &["INVALID"]),
     // Numbers, maps and answers in the formats of other programs.
@@ -34,7 +34,7 @@ const ROWS: &[Row] = &[
     ("keys-in-values.edn", &[], 0, &["VALID"]),
     ("revisions-of-a-store.jsonl", &[], 2, &["revision"]),
     // Histories without a usable operation.
-    ("nothing-ended-ok.jsonl", &[], 2, &["operations that ended ok: none of 2"]),
+    ("nothing-ended-ok.jsonl", &[], 2, &["No operation succeeded"]),
     ("only-a-nemesis.edn", &["--model", "register"], 2, &["no usable entry belongs to a client"]),
     // Other file layouts.
     ("without-processes.edn", &["--model", "long-fork"], 1, &["long fork"]),

@@ -135,7 +135,7 @@ fn a_cut_loses_unsynced_writes() {
     let Some(tribunal) = store_with_disks() else { return };
     let ended =
         run(&tribunal, REDIS, &[fault("power", "power")], "--workload set --option appendfsync=no");
-    ended.exits(1).prints("lost element").prints("The run repeats exactly");
+    ended.exits(1).prints("Lost element").prints("The run repeats exactly");
 }
 
 #[test]

@@ -184,7 +184,7 @@ fn an_inexact_call_excuses_a_crash_but_no_duplicate() {
     let duplicate = "reply['id'] = 7";
     for (call, defect, exit, gap) in [
         (refused, crash, 1, "refused: "),
-        (inexact, crash, 2, "Not known: calls of the nodes followed"),
+        (inexact, crash, 2, "Tribunal could not follow a system call"),
         (inexact, duplicate, 1, "may differ from Linux: "),
     ] {
         let statement = format!("import ctypes; ctypes.CDLL(None).syscall({call}); {defect}");

@@ -18,5 +18,8 @@ pub fn room(folder: &Path) -> Option<u64> {
 /// Whether the disk of the run's folder is full, or the node's last lines say so of its own disk.
 pub(super) fn is_full(folder: &Path, last_lines: &str) -> bool {
     room(folder).is_some_and(|room| room < ROOM_MIN)
-        || last_lines.to_ascii_lowercase().contains("no space left on device")
+        // Linux has the same error for the limit of inotify's watches.
+        || last_lines.to_ascii_lowercase().lines().any(|line| {
+            line.contains("no space left on device") && !line.contains("inotify")
+        })
 }

@@ -42,7 +42,11 @@ fn claim_gate(claim: &Claim, effective: &FaultProfile, record: &Record) -> Check
         Some(rung) => (true, format!("{} under {}", rung.promise, names(families))),
         None => (false, format!("outside the claim: {}", names(&outside(claim, families)))),
     };
-    GateKind::Claim.check(passed, figure, "leave these out of --nemesis or --schedule")
+    GateKind::Claim.check(
+        passed,
+        figure,
+        "leave these out of --nemesis or --schedule, or claim them",
+    )
 }
 
 /// Gate of the claim for a judged run. Faults outside the claim do not fail it if the run

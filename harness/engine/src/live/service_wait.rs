@@ -73,7 +73,7 @@ impl ServiceWait {
             name: "served before the load".into(),
             passed: Some(matches!(end, WaitEnd::Serves)),
             figure,
-            remedy: "see the logs of the nodes".into(),
+            remedy: "see the logs of the nodes; a client with `roles` must report a leader".into(),
             shared: false,
         });
     }

@@ -236,6 +236,7 @@ impl Run {
             let missing = self.starting_nodes().into_iter().filter(|node| !is_ready(node));
             let missing: Vec<_> = missing.map(|node| node.to_string()).collect();
             let names = missing.join(", ");
+            self.was_unready = self.harness_error.is_none();
             self.fail(now, format!("{names} not ready within {}", self.set_up.start_timeout), out);
         }
     }

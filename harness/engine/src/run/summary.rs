@@ -160,8 +160,11 @@ impl Run {
                 error.push_str(&format!("; {}", obstacle.remedy));
             }
         } else if let Some(lacking) = self.gates.lacking()
-            && let Some(advice) =
-                client_errors::advice(history, (self.counts.ok > 0).then_some(lacking))
+            && let Some(advice) = client_errors::advice(
+                history,
+                (self.counts.ok > 0).then_some(lacking),
+                self.faults.entries(),
+            )
         {
             // Only the advice changes, so that the verdict cannot.
             let advised = summary.gates.iter_mut().zip(self.gate_checks(None, Some(advice)));
@@ -216,6 +219,9 @@ impl Run {
     pub fn summary(&self) -> RunSummary {
         let entries = self.faults.entries();
         let mut health = self.health();
+        let remedy = "the node ran, so compare its log with `ready` and the ports of its \
+                      [[process]]; raise `within` there if it is only slow";
+        health.extend(self.was_unready.then(|| GateKind::ErrorRemedy.row(remedy)));
         health.extend(self.live.iter().flat_map(|live| self.exercise_rows(live)));
         RunSummary {
             phases: self.phases.spans.clone(),

@@ -57,7 +57,7 @@ impl FaultProfile {
     pub fn recorded<'a>(faults: impl IntoIterator<Item = &'a FaultRecord>) -> FaultProfile {
         let mut profile = FaultProfile::default();
         let mut drifts: Vec<&FaultRecord> = Vec::new();
-        for fault in faults.into_iter().filter(|fault| fault.is_effective()) {
+        for fault in faults.into_iter().filter(|fault| fault.has_acted()) {
             profile.add(&fault.planned);
             profile.hits_leader |= hits_leader(fault);
             if matches!(fault.planned.kind, PlannedKind::ClockDrift { .. }) {

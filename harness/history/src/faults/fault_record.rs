@@ -66,6 +66,18 @@ impl FaultRecord {
         self.is_installed() && self.effective != Some(false)
     }
 
+    /// Whether the fault can explain a violation. Some restart their node, also if no read then
+    /// meets them.
+    #[doc(hidden)]
+    pub fn has_acted(&self) -> bool {
+        use crate::{DiskFault, PlannedKind};
+        let restarts = matches!(
+            self.planned.kind,
+            PlannedKind::Disk(DiskFault::ReadError | DiskFault::BitRot { .. })
+        );
+        self.is_effective() || self.is_installed() && restarts
+    }
+
     /// Returns true if the fault may have given the node a disk error, damaged data or an empty
     /// disk. The node may then stop.
     pub fn harms_disk_of(&self, node: NodeId) -> bool {

@@ -21,7 +21,7 @@ const WORDS_MAX: usize = 200;
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 29] = [
+    const FIXED: [GateKind; 33] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -51,6 +51,10 @@ impl GateKind {
         GateKind::Remark,
         GateKind::ProcessorUse,
         GateKind::CrashPlaces,
+        GateKind::Complaint,
+        GateKind::OwnError,
+        GateKind::ErrorRemedy,
+        GateKind::CrashesUnseen,
     ];
 
     /// Kind of a stored gate with this name.
@@ -107,6 +111,10 @@ impl GateKind {
             GateKind::Remark => ["remark", ""],
             GateKind::ProcessorUse => ["real processor time", ""],
             GateKind::CrashPlaces => ["places of crashes", ""],
+            GateKind::Complaint => ["complaint of a node", ""],
+            GateKind::OwnError => ["error of the harness itself", ""],
+            GateKind::ErrorRemedy => ["remedy for the error", ""],
+            GateKind::CrashesUnseen => ["crashes are not seen", ""],
             GateKind::WorksAgain(operation) => [operation, WORKS_AGAIN],
             GateKind::Noticed(fault) => [fault, NOTICED],
             GateKind::Assertion(message) => [ASSERTION, message],
@@ -188,6 +196,11 @@ impl Setting {
     /// Name of the setting that holds this option.
     pub fn name_of_option(option: &str) -> String {
         format!("{OPTION}{option}")
+    }
+
+    /// Whether a value of `--system` is the path of a folder.
+    pub fn is_folder(value: &str) -> bool {
+        [".", ".."].contains(&value) || ["./", "../", "/"].iter().any(|it| value.starts_with(it))
     }
 
     /// Option that this setting holds; `None` for another flag.

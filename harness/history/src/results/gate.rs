@@ -79,6 +79,14 @@ pub enum GateKind {
     WorksAgain(String),
     /// A fault of this name lasted longer than the system needs to notice it.
     Noticed(String),
+    /// Lines in which a node says why it crashed or did not start. The remedy names their file.
+    Complaint,
+    /// The error of the run is Tribunal's own, and none of the system's folder.
+    OwnError,
+    /// Remedy for the error of the run, from the place that knows its cause.
+    ErrorRemedy,
+    /// Others have started the nodes, so the run sees neither their exits nor their logs.
+    CrashesUnseen,
 }
 
 impl GateKind {

@@ -46,5 +46,5 @@ fn a_cache_gives_stale_reads() {
     // The caches never agree again, so the final reads would wait for the whole limit.
     let run = test(true).set("recovery-limit", "3s").run().unwrap();
     assert_eq!(run.status(), Status::Invalid, "{run}");
-    assert!(run.to_string().contains("not linearizable"), "{run}");
+    assert!(run.to_string().contains("Stale read"), "{run}");
 }

@@ -28,7 +28,6 @@ use crate::failure::Failure;
 use crate::observer::interrupts::InterruptCounter;
 use crate::one_run::context::Context;
 use crate::one_run::environment;
-use crate::one_run::next_steps::next_step;
 use crate::one_run::plan::PreparedTest;
 use crate::one_run::run::claims::warn_of_unknown_anomalies;
 use crate::one_run::run::{FinishedRun, run_log};
@@ -238,7 +237,7 @@ impl RunningBatch<'_> {
     fn line_and_step(&self, number: u64, done: &FinishedRun) -> (RunLine, String) {
         let settings = self.series.settings(number);
         let line = run_log::line(self.context, &settings, done, Some(&self.id), true);
-        (line, next_step(&done.trial, &done.trial.run_id, self.context))
+        (line, tribunal_reports::next_step(&done.trial).text)
     }
 
     /// Stores the log line of a run, then keeps or removes its folder. The line is stored first, so

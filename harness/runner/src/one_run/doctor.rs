@@ -10,7 +10,7 @@ mod world;
 use std::path::PathBuf;
 
 use serde::Serialize;
-use tribunal_history::{RunState, Status};
+use tribunal_history::{ExitText, GateKind, RunState, Status, Trial};
 
 use crate::failure::{Failure, usage};
 use crate::one_run::context::Context;
@@ -121,7 +121,7 @@ pub fn diagnose(context: &Context, settings: &Settings) -> Result<Diagnosis, Fai
         symptoms.client_addresses(),
         symptoms.node_addresses(),
     ];
-    if let Some(found) = done.trial.harness_error.clone().or(done.unsaved) {
+    if let Some(found) = error_of(&done.trial).or(done.unsaved) {
         // A client that hangs makes the harness fail, and its row says why.
         if !checks[1..].iter().any(|row| row.result == Judged::Wrong) {
             return Err(Failure::new(Status::Harness, found, help));
@@ -133,6 +133,14 @@ pub fn diagnose(context: &Context, settings: &Settings) -> Result<Diagnosis, Fai
     }
     let (workload, functions) = (prepared.plan.workload, symptoms.functions());
     Ok(Diagnosis { workload, functions, checks, report: done.report })
+}
+
+/// Error of a run, with the complaint of a node in place of its last lines.
+fn error_of(trial: &Trial) -> Option<String> {
+    let error = trial.harness_error.as_ref()?;
+    let Some(complaint) = trial.health_row(GateKind::Complaint) else { return Some(error.clone()) };
+    let status = ExitText::of(error).without_advice().status;
+    Some(format!("{status}; it logged:\n{}", complaint.figure))
 }
 
 /// Prepares the test twice, because its faults depend on its nodes.

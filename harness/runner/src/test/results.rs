@@ -76,7 +76,7 @@ impl AsRef<Path> for Run {
 impl fmt::Display for Run {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = brief_terminal(self.trial(), &self.done.told_record(), PLAIN);
-        writeln!(f, "{}\n", without_controls(text.trim_end(), false))?;
+        writeln!(f, "{}", without_controls(text.trim_end(), false))?;
         if let Some(failure) = &self.done.unverified {
             writeln!(f, "error: {failure}")?;
         }

@@ -41,7 +41,11 @@ fn both_programs_called_paxos_decide_two_values() {
 #[test]
 fn the_program_called_raft_shows_old_values() {
     for workload in ["register", "kv-append"] {
-        assert_violates("as-printed/raft-a", workload, &["stale read", "lost write"]);
+        assert_violates(
+            "as-printed/raft-a",
+            workload,
+            &["stale read", "lost write", "lost update"],
+        );
     }
 }
 

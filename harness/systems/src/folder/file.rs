@@ -272,8 +272,8 @@ pub(super) struct Ready {
     /// Runs the command of `run` where the clients run, instead of at the node.
     #[serde(default)]
     pub(super) outside: bool,
-    /// Time limit for becoming ready, also after a kill. The default is `"15s"`, or `"120s"` with
-    /// `[group.container]`.
+    /// Time limit for becoming ready, also after a kill. It is at least `"15s"`. The default is that,
+    /// or `"120s"` with `[group.container]`.
     pub(super) within: Option<Text>,
 }
 

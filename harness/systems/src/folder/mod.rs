@@ -57,7 +57,7 @@ const DIGEST_BYTES_MAX: u64 = 16 << 20;
 
 /// Whether a value of `--system` names a folder. Names of built-in systems have no slash.
 pub fn is_folder(name: &str) -> bool {
-    name == "." || name == ".." || ["./", "../", "/"].iter().any(|start| name.starts_with(start))
+    tribunal_history::Setting::is_folder(name)
 }
 
 /// Reads the system in a folder.

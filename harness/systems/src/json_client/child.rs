@@ -27,7 +27,7 @@ const END_TIMEOUT: Duration = Duration::from_secs(1);
 const LAST_LINES_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Number of last lines that an error message shows.
-const LAST_LINES: usize = 2;
+const LAST_LINES: usize = 4;
 
 /// Maximum number of characters that an error message quotes from an answer.
 pub(super) const SHOWN_CHARS_MAX: usize = 200;

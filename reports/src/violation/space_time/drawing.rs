@@ -5,14 +5,28 @@ use std::collections::BTreeMap;
 use tribunal_history::{Message, MessageFate, Nanos, WitnessOperation};
 
 use super::{
-    AxisUnit, BYTES_LENGTHS, Change, LABEL_CHARS_MAX, LABELLED_HEIGHT, Remark, STOPPED_HEIGHT, TOP,
-    TimelinePoint, column, is_stopped_at_unknown_time, row,
+    AxisUnit, BYTES_LENGTHS, COLUMN_WIDTH, Change, Cut, LABEL_CHARS_MAX, LABELLED_HEIGHT, Remark,
+    STOPPED_HEIGHT, TEXT_MARGIN, TOP, TimelinePoint, column, is_stopped_at_unknown_time, row,
 };
 use crate::drawing::svg::{Anchor, Svg, line_to, move_to};
 use crate::text::{clean, shortened};
 use crate::timeline::node_lanes::NodeLane;
 
 const ARROW_SIZE: f64 = 5.0;
+
+/// Weight of a message in the diagram.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Emphasis {
+    /// It has no readable part, and gets no text.
+    Mute,
+    Plain,
+    /// It is the request or the answer of an operation of the counterexample.
+    Own,
+    /// It had the missing value, and was lost.
+    Lost,
+    /// Without it, the simulated violation goes away.
+    Needed,
+}
 
 /// Diagram whose events have their places already.
 pub(super) struct Drawing<'a> {
@@ -118,12 +132,23 @@ impl Drawing<'_> {
         self.label((x, y), "message-label remark", &words);
     }
 
+    /// Draws a partition as a band behind the lines of all nodes.
+    pub(super) fn cut(&mut self, number: usize, cut: &Cut, end: Nanos) {
+        let y = self.y(TimelinePoint::Cut(number));
+        let bottom = if cut.until >= end { self.bottom } else { self.y_at(cut.until) };
+        let left = column(None) + COLUMN_WIDTH / 2.0;
+        let size = (self.texts - TEXT_MARGIN - left, (bottom - y).max(1.0));
+        self.svg.rect((left, y), size, "band", &cut.words);
+        self.label((left, y), "finding-label", &cut.words);
+    }
+
+    /// `operation` names the operation of the counterexample whose request or answer this is.
     pub(super) fn message(
         &mut self,
         number: usize,
         message: &Message,
-        is_needed: bool,
-        is_lost: bool,
+        emphasis: Emphasis,
+        operation: Option<&str>,
     ) {
         let from = (column(message.from), self.y(TimelinePoint::Sent(number)));
         let (right, full) = (column(message.to), message.ended.is_some());
@@ -144,7 +169,8 @@ impl Drawing<'_> {
         move_to(&mut commands, from);
         line_to(&mut commands, to);
         let class = match message.fate {
-            MessageFate::Came if is_needed => "message needed",
+            MessageFate::Came if emphasis == Emphasis::Needed => "message needed",
+            MessageFate::Came if emphasis == Emphasis::Own => "message own",
             MessageFate::Came => "message",
             MessageFate::Repeated => "message repeated",
             MessageFate::UnderWay => "message open",
@@ -167,12 +193,15 @@ impl Drawing<'_> {
         let term = message.term.map(|term| format!(" t{term}")).unwrap_or_default();
         let cut = if self.lengths == BYTES_LENGTHS { without_middle } else { shortened };
         let label = cut(&clean(&message.label, self.lengths[1]), self.lengths[0]);
-        let class = match (is_needed, is_lost) {
-            (true, _) => "message-label needed",
-            (_, true) => "message-label lost",
-            _ => "message-label",
+        let class = match emphasis {
+            Emphasis::Mute => return,
+            Emphasis::Plain => "message-label",
+            Emphasis::Own => "message-label own",
+            Emphasis::Lost => "message-label lost",
+            Emphasis::Needed => "message-label needed",
         };
-        self.label(from, class, &format!("{}: {label}{term}", entry.path));
+        let name = operation.map(|it| format!("{it} · ")).unwrap_or_default();
+        self.label(from, class, &format!("{name}{}: {label}{term}", entry.path));
     }
 
     /// Draws two strokes where a message was stopped. Each has the horizontal offsets of its upper

@@ -75,6 +75,35 @@ pub(super) fn sentence(
     Some(format!("{scope}, {} {what}{}", nodes(extent), course(extent)))
 }
 
+/// The number of cases and their course; `None` if none were counted, or only one crash.
+pub(super) fn brief(
+    extent: &Extent,
+    witness: Option<&Witness>,
+    precedes_faults: bool,
+) -> Option<String> {
+    let count = extent.cases.len() as u64;
+    let what = match extent.symptom {
+        Symptom::NotCounted | Symptom::Exits(1) => return None,
+        Symptom::Stale(_) => {
+            let is_counted = witness.is_none_or(|it| extent.case_in(it).is_some());
+            let only_reads = extent.cases.iter().all(|call| call.function.is_read());
+            let noun = if only_reads { "read" } else { "answer" };
+            let noun = format!("{}stale {noun}", if is_counted { "" } else { "more " });
+            counted(count, &noun, &format!("{noun}s"))
+        }
+        Symptom::Lost => {
+            let (one, many) = puts(extent);
+            let is_log = extent.cases.iter().any(|call| call.function == Function::Send);
+            let least = if is_log { "at least " } else { "" };
+            format!("{least}{} missing", counted(count, one, many))
+        }
+        _ => return sentence(extent, witness, precedes_faults),
+    };
+    let early = if precedes_faults { ", the first before any fault" } else { "" };
+    let course = if extent.course == Course::NotKnown { "" } else { course(extent) };
+    Some(format!("{what}{early}{course}"))
+}
+
 /// The sentence about fatal log lines, which have no time in the record.
 pub(super) fn fatal_lines(record: &Record) -> Option<String> {
     let nodes: BTreeSet<NodeId> = record.log_matches.iter().map(|it| it.node).collect();
@@ -120,7 +149,8 @@ fn course(extent: &Extent) -> &'static str {
         (Symptom::Exits(_), _) => ", and not all ran again",
         (Symptom::Unserved, _) => "; that lasted until the run ended",
         (_, Course::Lasting) => "; the last reads still showed the damage",
-        (_, Course::Passing) => "; then it ended",
+        (Symptom::Stale(_), Course::Passing) => "; later reads were not stale",
+        (_, Course::Passing) => "; later answers no longer showed it",
         (_, Course::NotKnown) => "; the record does not show whether it ended",
     }
 }

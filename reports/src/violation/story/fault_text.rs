@@ -1,13 +1,13 @@
 //! The sentence about the faults before a violation.
 
-use tribunal_history::{FaultFamily, FaultKind};
+use tribunal_history::{FaultFamily, FaultKind, NodeId};
 
 use super::Scene;
 use crate::faults::relevance::{Evidence, RelevantFaults, erases, is_mild};
 use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView};
 use crate::released::unsynced::Unsynced;
-use crate::text::{listed, node_list, seconds, shortened};
+use crate::text::{counted, listed, node_list, seconds, shortened};
 
 /// Maximum number of faults in the sentence, apart from one that erases state.
 const TOLD_MAX: usize = 2;
@@ -35,7 +35,7 @@ pub(super) fn sentence(
     if relevant.evidence == Evidence::Time && !told.iter().any(|it| erases(it)) {
         told.extend(relevant.suspects().find(|it| erases(it)));
     }
-    // A run may need an old fault only to choose its leader. The row of faults still names it.
+    // A run may need an old fault only to choose its leader.
     let is_old = |it: &&FaultView<'_>| it.ended.is_some_and(|ended| ended < scene.from);
     if relevant.evidence == Evidence::Needed && told.get(1).is_some_and(is_old) {
         told.truncate(1);
@@ -46,18 +46,22 @@ pub(super) fn sentence(
             let both = it.record.resolved.as_ref().zip(scene.actors.first());
             both.is_some_and(|(fault, (node, _))| fault.nodes.contains(node))
         };
-        let effective = earlier.into_iter().filter(|it| it.record.is_effective());
+        let effective = earlier.into_iter().filter(|it| it.record.has_acted());
         told.extend(effective.max_by_key(|it| (!is_mild(it), hits_accused(it), it.began)));
         told.extend(relevant.faults.first());
         told.dedup_by_key(|it| it.record.planned.id);
     }
     told.sort_by_key(|it| it.began);
-    let mut clauses: Vec<String> = told.iter().filter_map(|it| clause(it, nodes)).collect();
-    clauses.extend(untold(possible, &told));
+    let mut clauses: Vec<String> = told.iter().filter_map(|it| clause(it, scene, nodes)).collect();
+    let needed: Vec<_> = relevant.suspects().collect();
+    clauses.extend(match relevant.evidence {
+        Evidence::Needed => untold(&needed, &told).map(|it| format!("it also needs {it}")),
+        _ => untold(possible, &told).map(|it| format!("{it} also came before the violation")),
+    });
     (!clauses.is_empty()).then(|| clauses.join("; "))
 }
 
-/// Clause about the other faults that may be responsible.
+/// List of the other faults that may be responsible.
 fn untold(possible: &[&FaultView<'_>], told: &[&FaultView<'_>]) -> Option<String> {
     let others = possible.iter().filter(|it| told.iter().all(|told| told.name != it.name));
     let mut names: Vec<String> =
@@ -66,10 +70,10 @@ fn untold(possible: &[&FaultView<'_>], told: &[&FaultView<'_>]) -> Option<String
         let rest = names.split_off(UNTOLD_MAX).len();
         names.push(format!("{rest} more"));
     }
-    (!names.is_empty()).then(|| format!("{} also came before the violation", listed(&names)))
+    (!names.is_empty()).then(|| listed(&names))
 }
 
-fn clause(view: &FaultView<'_>, nodes: u16) -> Option<String> {
+fn clause(view: &FaultView<'_>, scene: &Scene, nodes: u16) -> Option<String> {
     let (fault, began) = (view.record.resolved.as_ref()?, seconds(view.began?));
     let FaultView { name, resolved, .. } = view;
     let when = match view.record.healed {
@@ -83,7 +87,7 @@ fn clause(view: &FaultView<'_>, nodes: u16) -> Option<String> {
         (_, Some([large, small])) if view.family == FaultFamily::Partition && !view.has_port => {
             format!("{name} cut {} off from {} {when}", node_list(small), node_list(large))
         }
-        (FaultKind::Kill, _) if view.is_outage => {
+        (FaultKind::Kill, _) if view.is_outage && view.family != FaultFamily::Membership => {
             format!("{name} took {targets} down at {began}{}", restarts(view))
         }
         (FaultKind::Power, _) if view.is_outage => {
@@ -96,8 +100,26 @@ fn clause(view: &FaultView<'_>, nodes: u16) -> Option<String> {
     Some(match Unsynced::of(view.record) {
         Unsynced::NotKnown => text,
         Unsynced::Nothing => format!("{text} (it discarded no data)"),
-        Unsynced::Data(evidence) => format!("{text} ({evidence})"),
+        Unsynced::Data(losses) => format!("{text} ({})", loss(&losses, scene, &fault.nodes)),
     })
+}
+
+/// What a power cut took from the accused node. The files of others would mislead, unless the cut
+/// spared that node.
+fn loss(losses: &[(NodeId, String)], scene: &Scene, targets: &[NodeId]) -> String {
+    let accused = scene.actors.first().map(|it| it.0).filter(|it| targets.contains(it));
+    let Some((node, loss)) = losses.iter().find(|it| accused.is_none_or(|node| node == it.0))
+    else {
+        let others: Vec<NodeId> = losses.iter().map(|it| it.0).collect();
+        return format!("it discarded data of {}", node_list(&others));
+    };
+    match losses.len() as u64 - 1 {
+        0 => format!("{node}: {loss}"),
+        more => format!(
+            "{node}: {loss}; {} had unsynced data",
+            counted(more, "more node", "more nodes")
+        ),
+    }
 }
 
 /// The record has the time at which a node was found ready. It may have served earlier.

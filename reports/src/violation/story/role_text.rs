@@ -62,6 +62,13 @@ pub(super) fn role(record: &Record, scene: &Scene) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 
+/// Last role that the accused node had reported.
+pub(super) fn brief(record: &Record, scene: &Scene) -> Option<String> {
+    let (node, at) = *scene.actors.first()?;
+    let (role, _) = Past::of(record, node, at).role?;
+    Some(format!("{node} had last reported itself {role}"))
+}
+
 fn are_peers(record: &Record, one: NodeId, other: NodeId) -> bool {
     one != other && record.test().group_name(one) == record.test().group_name(other)
 }

@@ -16,7 +16,9 @@ fn check(model: &str, operations: impl Iterator<Item = (&'static str, Value, Val
 fn check_text(model: &str, text: &str) -> Ended {
     let tribunal = Tribunal::new();
     let file = tribunal.file("history.jsonl", text);
-    tribunal.call(&["check", file.to_str().unwrap(), "--model", model, "--initial", "nil"]).exits(1)
+    tribunal
+        .call(&["check", "-v", file.to_str().unwrap(), "--model", model, "--initial", "nil"])
+        .exits(1)
 }
 
 /// The numbers from 1 to 200, with `instead` in place of 116.
@@ -71,4 +73,22 @@ fn a_long_drain_says_how_it_differs_from_the_queue() {
     let puts = list(&[116, 777]).into_iter().map(|it| ("enqueue", json!(it), json!(it)));
     let all = puts.chain([("drain", Value::Null, json!(list(&[777, 116])))]);
     check("fifo-queue", all).prints(": 777 came in place of 116");
+}
+
+#[test]
+fn a_wrong_count_shows_where_it_fell_instead_of_all_adds() {
+    let adds = |count| (0..count).map(|_| ("add", json!(1), json!(1)));
+    let read = |count: i64| [("read", Value::Null, json!(count))];
+    let operations = adds(30).chain(read(30)).chain(read(23)).chain(adds(30)).chain(read(53));
+    let ended = check("pn-counter", operations).prints("B saw less than A").prints("make 60");
+    assert_eq!(ended.stdout.matches("  add 1").count(), 1, "{}", ended.stdout);
+}
+
+#[test]
+fn the_earliest_of_two_wrong_keys_is_explained() {
+    let lines = [7, 2].map(|key| {
+        let line = |kind, value| json!({"process": 0, "type": kind, "f": "read", "key": key, "value": value});
+        format!("{}\n{}\n", line("invoke", Value::Null), line("ok", json!(99)))
+    });
+    check_text("register", &lines.concat()).prints("read 7 → 99").prints("key 7 ✗");
 }

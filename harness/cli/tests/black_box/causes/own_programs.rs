@@ -58,7 +58,7 @@ fn stored(tribunal: &Tribunal, end: &str) -> String {
 
 fn run_node(tribunal: &Tribunal, flags: &[&str]) -> Ended {
     let program = format!("python3 {}", tribunal.file("node.py", NODE).display());
-    tribunal.call(&[&SHORT[..], &["--maelstrom", &program, "--nodes", "2"], flags].concat())
+    tribunal.call(&[&SHORT[..], &["--maelstrom", &program, "--nodes", "2", "-v"], flags].concat())
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn the_words_of_a_client_are_stored_masked_and_cut() {
     Ended::of(command.env("WORD", "opensesame-42"))
         .exits(1)
         .prints("n2 answered")
-        .prints("answered_by names a node ! n9");
+        .prints("warning  answered_by names a node ✗ n9");
     let history = stored(&tribunal, "history.jsonl");
     assert!(history.contains(r#""error":"connection-lost","error_text":"leader changed"}"#));
     assert!(history.contains(r#""node":"n1","answered_by":"n2"}"#));
@@ -91,7 +91,7 @@ fn a_crash_shows_the_end_of_its_traceback() {
     }
     let tribunal = Tribunal::new();
     let ended = run_node(&tribunal, &["--workload", "echo", "--nemesis", "none"]).exits(1);
-    let ended = ended.prints("1: json.decoder.JSONDecodeError: Expecting value");
+    let ended = ended.prints("logged: json.decoder.JSONDecodeError: Expecting value");
     for text in [ended.stdout, stored(&tribunal, "summary.md"), stored(&tribunal, ".html")] {
         assert!(text.contains("  json.decoder.JSONDecodeError"), "{text}");
     }

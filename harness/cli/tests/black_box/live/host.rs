@@ -196,7 +196,7 @@ fn a_node_killed_from_outside_is_a_harness_error() {
     wait_for_load(&tribunal, 50);
     let node = nodes_of(&tribunal.store())[0];
     kill(Pid::from_raw(node as i32), Signal::SIGKILL).expect("SIGKILL");
-    let ended = end(child).exits(3).prints("HARNESS ERROR");
+    let ended = end(child).exits(3).prints("ERROR");
     let ended = ended.prints(&format!("pid {node} ended with signal SIGKILL: "));
     assert!(!ended.stdout.contains("INVALID"), "{}", ended.stdout);
     assert_eq!(nodes_of(&tribunal.store()), NO_NODES);
@@ -217,7 +217,7 @@ fn a_failed_start_is_reported_with_the_nodes_output() {
         "exec {loader} \"$1\" run --system single --nemesis none --time-limit 2s --store \"$2\""
     );
     let ended = call(&mut script(&tribunal, &run));
-    ended.exits(3).prints("HARNESS ERROR").prints("cannot open shared object file");
+    ended.exits(3).prints("ERROR").prints("cannot open shared object file");
     assert_eq!(nodes_of(&tribunal.store()), NO_NODES);
     wait_until("all nodes have ended", || nodes_of(&tribunal.store()).is_empty());
 }

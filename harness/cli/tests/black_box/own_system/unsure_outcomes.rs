@@ -70,13 +70,13 @@ fn only_a_strict_claim_forbids_a_late_write() {
     run(&tribunal, LATE_REGISTERS, "linearizable", "register").exits(0);
     run(&tribunal, LATE_REGISTERS, "strictly-linearizable", "register")
         .exits(1)
-        .prints("late write");
-    tribunal.call(&["check", "latest"]).exits(1).prints("after its server had given it up");
+        .prints("after its server had given it up");
+    tribunal.call(&["check", "latest", "-v"]).exits(1).prints("late write");
     let history = fs::read_to_string(tribunal.store().join("latest/history.jsonl")).unwrap();
     let history = tribunal.file("alone.jsonl", &history);
     let check = |model| tribunal.call(&["check", history.to_str().unwrap(), "--model", model]);
     check("register").exits(0);
-    check("strict-register").exits(1).prints("late write");
+    check("strict-register").exits(1).prints("Late write");
 }
 
 #[test]

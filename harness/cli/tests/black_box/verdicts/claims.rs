@@ -68,7 +68,7 @@ impl Toy {
         let is_first = format!("IS_FIRST = not os.path.exists({marker:?})\nSTORE = ");
         self.replace("server.py", "STORE = ", &is_first);
         self.replace("server.py", "key in LAST_SEEN:", "key in LAST_SEEN and IS_FIRST:");
-        self.run_with_stall_before_the_defect(flags).prints("longest scheduling gap !")
+        self.run_with_stall_before_the_defect(flags).prints("longest scheduling gap ✗")
     }
 
     /// As [`Toy::run_with_stall`], but a repetition has local reads too.
@@ -103,8 +103,8 @@ fn slow_test_a_stall_outside_the_claim_leaves_a_clean_run_valid() {
 fn slow_test_a_stall_that_may_explain_a_violation_is_named() {
     if has_program("python3") {
         let run = Toy::claiming(&[WITHOUT_PAUSES]).run_with_stall("--option local-reads=1");
-        let run = run.exits(2).prints("this machine stalled for").prints("a less busy machine");
-        run.prints("A violation was found, but").prints("repeating the run (2 of at most 2)");
+        let run = run.exits(2).prints("This machine stalled for").prints("a less busy machine");
+        run.prints("that proves no bug here").prints("repeating the run (2 of at most 2)");
     }
 }
 
@@ -123,7 +123,7 @@ fn slow_test_a_repetition_without_a_stall_proves_the_violation() {
 fn slow_test_a_violation_that_pauses_allow_is_unknown_after_a_stall() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK, ALLOWS_STALE]);
-        toy.run_with_stall("--option local-reads=1").exits(2).prints("this machine stalled for");
+        toy.run_with_stall("--option local-reads=1").exits(2).prints("This machine stalled for");
     }
 }
 
@@ -133,7 +133,7 @@ fn slow_test_a_stall_counts_although_a_pause_is_injected_later() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK, ALLOWS_STALE]);
         let flags = toy.local_reads_with(r#""family": "pause", "kind": "pause", "at": "3500ms""#);
-        toy.run_with_stall(&flags).exits(2).prints("this machine stalled for");
+        toy.run_with_stall(&flags).exits(2).prints("This machine stalled for");
     }
 }
 
@@ -186,10 +186,10 @@ fn slow_test_a_stall_inside_the_claim_excuses_no_violation() {
 fn slow_test_a_strict_claim_keeps_the_promise_behind_a_time_limit() {
     if has_program("python3") {
         let toy = Toy::claiming(&[ENDS, EXACT]);
-        let run = toy.run("--time-limit 2s --option local-reads=1 --strict-claim").exits(1);
-        // The name depends on whether a client happens to see the newer value later.
-        let names = ["✗ stale read", "✗ lost write"];
-        assert!(names.iter().any(|name| run.stdout.contains(name)), "{}", run.stdout);
+        let run = toy.run("--time-limit 2s --option local-reads=1 --strict-claim -v");
+        // The anomaly depends on the clients' timing.
+        let run = run.exits(1).prints("linearizable: key ");
+        assert!(!run.stdout.contains("expected"), "{}", run.stdout);
     }
 }
 
@@ -200,7 +200,7 @@ fn slow_test_causal_nodes_that_never_replicate_do_not_converge() {
         let levels = ["causal", "convergent"].map(|it| EXACT.replace("linearizable", it));
         let toy = Toy::claiming(&[&levels.concat()]);
         toy.replace("server.py", r#"if NODE == "n1":"#, "if NODE:");
-        toy.run("--time-limit 2s --recovery-limit 2s").exits(1).prints("convergence");
+        toy.run("--time-limit 2s --recovery-limit 2s").exits(1).prints("did not converge");
     }
 }
 

@@ -220,6 +220,6 @@ fn slow_test_a_live_log_that_serves_nothing_in_time_has_lost_it() {
 fn slow_test_a_live_log_that_skips_or_hides_a_message_is_invalid() {
     if has_program("python3") {
         run("skip", "30s").exits(1).prints("poll skip");
-        run("hide", "1s").exits(1).prints("lost write");
+        run("hide", "1s").exits(1).prints("Lost write");
     }
 }

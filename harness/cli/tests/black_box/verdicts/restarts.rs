@@ -33,8 +33,8 @@ fn slow_test_allowed_stale_reads_pass_but_hide_no_loss_of_data() {
         let flags = "--option local-reads=1 --recovery-limit 3s";
         run_with_restart(&toy, flags).exits(0).prints("This is expected");
         toy.replace("server.py", "if os.path.exists(FILE)", "if False");
-        run_with_restart(&toy, flags).exits(1).prints("lost write");
-        toy.tribunal.call(&["check", "latest"]).exits(1).prints("lost write");
+        run_with_restart(&toy, flags).exits(1).prints("Lost write");
+        toy.tribunal.call(&["check", "latest"]).exits(1).prints("Lost write");
     }
 }
 

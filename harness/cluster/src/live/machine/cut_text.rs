@@ -27,7 +27,11 @@ fn discarded_text(all: &[Discarded]) -> String {
         return "nothing discarded".into();
     }
     let line = |it: &Discarded| {
-        let change = it.change.as_ref().map(|it| format!(", {it} undone")).unwrap_or_default();
+        let change = match it.change.as_deref() {
+            Some(zeros @ Discarded::ZEROS_AT_END) => format!(", {zeros}"),
+            Some(change) => format!(", {change} undone"),
+            None => String::new(),
+        };
         let synced = it.last_sync.map_or_else(
             || "not synced since the boot".into(),
             |before| format!("last synced {} before", Nanos::from(before)),

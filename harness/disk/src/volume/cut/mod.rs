@@ -97,6 +97,7 @@ impl Volume {
         });
         let mut loss = Loss { bytes: 0, change: change.map(str::to_owned) };
         let is_resized = self.inode(ino)?.size != size;
+        let has_written_end = !file.pages.is_empty() && self.last_byte(ino, size) > Some(0);
         self.set_size(ino, size)?;
         for (&page, log) in &file.pages {
             let kept = survival.page(ino, page, log, size);
@@ -115,7 +116,17 @@ impl Volume {
         if is_resized && loss.bytes == 0 {
             loss.change.get_or_insert_with(|| "change of size".to_owned());
         }
+        if has_written_end && loss.bytes > 0 && self.last_byte(ino, size) == Some(0) {
+            loss.change.get_or_insert_with(|| Discarded::ZEROS_AT_END.to_owned());
+        }
         Ok(loss)
+    }
+
+    /// Last of the first `size` bytes of a file; `None` if it has none there.
+    fn last_byte(&mut self, ino: Ino, size: u64) -> Option<u8> {
+        let mut byte = [0];
+        self.backing.file(ino).ok()?.read_exact_at(&mut byte, size.checked_sub(1)?).ok()?;
+        Some(byte[0])
     }
 
     fn restore_page(&mut self, ino: Ino, page: u64, content: &[u8], has_block: bool) -> Result<()> {

@@ -95,3 +95,14 @@ fn inode_numbers_stay_and_are_not_used_again() {
     assert_eq!(["z", "a"].map(|name| find(&mut volume, name)), before);
     assert!(create(&mut volume, "new", b"") > lost);
 }
+
+#[test]
+fn a_cut_says_if_a_file_now_ends_in_zeros() {
+    let append = |volume: &mut Volume, ino| volume.write(ino, 5000, &[2; 9000]).unwrap();
+    let all: Vec<_> = (0..20).flat_map(|seed| cuts(CrashModel::Scatter, seed, append)).collect();
+    for (content, cut) in &all {
+        let changes = cut.discarded.iter().filter_map(|it| it.change.as_deref());
+        assert_eq!(changes.eq([Discarded::ZEROS_AT_END]), content.last() == Some(&0), "{cut:?}");
+    }
+    assert!(all.iter().any(|it| it.0.last() == Some(&0)));
+}

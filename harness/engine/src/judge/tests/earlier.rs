@@ -122,7 +122,7 @@ fn a_stall_excuses_only_violations_after_it() {
     faults.insert(FaultFamily::Pause);
     let register = tribunal_workloads::find("register").unwrap();
     let obligations = Obligations::new(claim("linearizable", &[]), register, faults, Nanos::ZERO);
-    for (second, passes, shown) in [(2, false, "key 0"), (3, true, "key 1")] {
+    for (second, passes, shown) in [(2, false, "key 1"), (3, true, "key 1")] {
         let mut circumstances = Circumstances::default();
         circumstances.disturbances.note_delay(Nanos::from_secs(second), Nanos::from_secs(1));
         let sorted = obligations.check_run(&record, &circumstances, &Budget::DEFAULT);

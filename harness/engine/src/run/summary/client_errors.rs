@@ -4,18 +4,39 @@ use std::collections::BTreeMap;
 
 use tribunal_history::{Call, EventKind, Function, History, Nanos, ValueId};
 
+use crate::run::faults::FaultEntry;
+
 /// Number of errors of one function from which its lack of success is not taken for chance.
 const ERRORS_MIN: u64 = 10;
+/// The same if all of them are alike.
+const SAME_ERRORS_MIN: u64 = 3;
 /// Maximum number of different errors that are counted.
 const TEXTS_MAX: usize = 1_000;
 
 /// Advice that quotes the commonest error of one function, or of all. Errors that differ only in
-/// digits count as one. `None` if there are too few errors.
-pub(super) fn advice(history: &History, function: Option<Function>) -> Option<String> {
+/// digits count as one. Those that ended during a fault are left out, unless there are no others.
+/// `None` if there are too few errors.
+pub(super) fn advice(
+    history: &History,
+    function: Option<Function>,
+    faults: &[FaultEntry],
+) -> Option<String> {
+    let is_calm = |time: Nanos| {
+        let mut records = faults.iter().map(|it| &it.record);
+        !records.any(|it| it.begun.is_some_and(|at| at <= time) && it.healed > Some(time))
+    };
+    commonest(history, function, is_calm).or_else(|| commonest(history, function, |_| true))
+}
+
+fn commonest(
+    history: &History,
+    function: Option<Function>,
+    counts_at: impl Fn(Nanos) -> bool,
+) -> Option<String> {
     let (mut counts, mut all) = (BTreeMap::new(), 0_u64);
     for (position, event) in (0..).zip(history.events()) {
         let is_error = matches!(event.kind, EventKind::Fail | EventKind::Info);
-        if !is_error || function.is_some_and(|it| it != event.function) {
+        if !is_error || function.is_some_and(|it| it != event.function) || !counts_at(event.time) {
             continue;
         }
         all += 1;
@@ -29,7 +50,8 @@ pub(super) fn advice(history: &History, function: Option<Function>) -> Option<St
     let (count, text) = counts.into_values().max()?;
     let text = text.replace(char::is_control, " ");
     let of = function.map(|it| format!(" of {}", history.function_name(it))).unwrap_or_default();
-    (function.is_none() || all >= ERRORS_MIN).then(|| {
+    let least = if count == all { SAME_ERRORS_MIN } else { ERRORS_MIN };
+    (function.is_none() || all >= least).then(|| {
         format!("remove the cause of the clients' commonest error{of} ({count} of {all}): “{text}”")
     })
 }

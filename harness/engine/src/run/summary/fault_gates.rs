@@ -21,11 +21,17 @@ pub(super) fn healing_gate(entries: &[FaultEntry]) -> Option<Gate> {
     };
     let healed = begun.iter().filter(is_healed).count();
     let mut figure = format!("{healed} / {}", begun.len());
-    if let Some(entry) = begun.iter().find(|entry| entry.aim.own.is_some() && !is_healed(entry)) {
+    let mut remedy = "see the healing of each fault in the report";
+    if let Some(entry) = begun.iter().find(|entry| !is_healed(entry)) {
         let reason = entry.record.healing.as_ref().map_or("the run ended first", Injection::text);
         figure.push_str(&format!(" ({}: {})", entry.name(), brief(reason)));
+        let restarts =
+            matches!(entry.record.planned.family, FaultFamily::Kill | FaultFamily::Power);
+        if restarts && entry.record.healing.is_some() {
+            remedy = "read the node's log; if it only starts slowly, raise `within` in its `ready`";
+        }
     }
-    let remedy = Remedy::Specific("see the healing of each fault in the report".into());
+    let remedy = Remedy::Specific(remedy.into());
     (!begun.is_empty()).then(|| Gate::new(GateKind::Healed, healed == begun.len(), figure, remedy))
 }
 

@@ -15,8 +15,6 @@ use crate::{Fitting, Run, RunOptions};
 /// Outcome of an operation at this time after the heal; `None` if it works.
 type Defect = fn(&Operation, Nanos) -> Option<Outcome>;
 
-/// Time at which each node has accepted a change, and all together fewer than 20.
-const EARLY: Nanos = Nanos::from_millis(70);
 const REFUSED: Outcome = Outcome::Fail(ErrorClass::Rejected);
 
 /// Functions that fail their gates, and the number of operations since the load, of a run whose
@@ -137,16 +135,21 @@ fn one_node_must_accept_changes_again_if_all_did_at_first() {
 
 #[test]
 fn an_early_fault_does_not_hide_a_read_only_node() {
-    let failed = |is_read_only: bool| {
+    let failed = |is_read_only: bool, millis| {
         let mut defect = |(_, node), it: &Operation, healed: Option<Nanos>| {
             let refuses = is_read_only && healed.is_some() && node == NodeId(2);
             (refuses && is_change(it)).then_some(REFUSED)
         };
-        let early = |plan: &mut Plan| plan.schedule.faults[0].at = At::Time(EARLY);
+        let early =
+            |plan: &mut Plan| plan.schedule.faults[0].at = At::Time(Nanos::from_millis(millis));
         run_changed("set", (&[], 5), &early, &mut defect).0
     };
-    assert_eq!(failed(true), ["enough tries of add on n2 after the last heal"]);
-    assert_eq!(failed(false), [""; 0]);
+    // With a later fault, first each node has accepted a change, and then there are 20 in all.
+    let times = || (1..=10).map(|step| 40 * step);
+    let mut gates: Vec<String> = times().flat_map(|millis| failed(true, millis)).collect();
+    gates.dedup();
+    assert_eq!(gates, ["enough tries of add on n2 after the last heal", "add on n2"]);
+    assert!(times().all(|millis| failed(false, millis).is_empty()));
 }
 
 #[test]

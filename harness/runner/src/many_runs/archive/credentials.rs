@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use super::forms::distant_values;
-use crate::passwords::{WORD_END, find_passwords, is_secret_name};
+use tribunal_reports::passwords::{WORD_END, find_passwords, is_secret_name};
 
 /// Endings of the names of secrets, without separators.
 const NAME_ENDINGS: &str = "password passwd passphrase pass pwd pw secret token credential \

@@ -13,8 +13,8 @@ use super::selection::Selection;
 use super::source::{Place, Source};
 use crate::many_runs::shrink::is_private;
 use crate::one_run::store::stored::StoredRun;
-use crate::passwords::HOME;
-use crate::passwords::WORD_END;
+use tribunal_reports::passwords::HOME;
+use tribunal_reports::passwords::WORD_END;
 
 /// Passwords of examples, and switches. They are ordinary words of programs and logs.
 const PUBLIC_WORDS: &str = "password secret token test root admin guest user postgres mysql redis \

@@ -8,7 +8,7 @@ use tribunal_cluster::Secrets;
 
 use crate::failure::{Failure, at_line, usage};
 use crate::input::read_text;
-use crate::passwords::HOME;
+use tribunal_reports::passwords::HOME;
 
 const MASKS: [&str; 2] = [Secrets::MASK, HOME];
 /// Largest size of a file that is searched for masks.

@@ -61,7 +61,8 @@ impl Recorded {
             }
         };
         if let Some(error) = &trial.harness_error {
-            warnings.add(format!("the harness failed in this run ({error})"));
+            let error = tribunal_history::ExitText::of(error).status;
+            warnings.add(format!("this run ended with an error ({error})"));
         }
         let mut run = Recorded { folder, trial, doubts, status: None };
         run.apply_run_log(warnings);

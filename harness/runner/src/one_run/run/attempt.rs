@@ -208,6 +208,10 @@ pub(super) fn judge_live(
         output.harness_errors.extend(written.err().map(|it| it.message));
     }
     output.health.extend(super::assertions::unreported(&prepared.claim(), folder));
+    if prepared.system.programs().is_some_and(|it| it.existing().is_some()) {
+        let figure = "Tribunal has not started these nodes";
+        output.health.push(tribunal_history::GateKind::CrashesUnseen.row(figure));
+    }
     advise_cluster_that_cuts(prepared, &mut output);
     let limit = patience.limit(&prepared.plan);
     if patience == Patience::Extended && prepared.workload.object == Object::Log {

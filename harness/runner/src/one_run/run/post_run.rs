@@ -18,7 +18,9 @@ use tribunal_reports::{Grades, junit, summary_markdown};
 use super::grades::graded;
 use super::known::Comparer;
 use super::message_diagram::{EXCHANGES_FILE, routed_messages};
+use super::repetition::ended_before_service;
 use super::told_roles::{told_record, with_roles};
+use super::violations::{JudgedRun, complaint};
 use super::{FinishedRun, logs};
 use crate::failure::Failure;
 use crate::one_run::context::Context;
@@ -46,6 +48,9 @@ pub(super) fn conclude(
     if !ended_on_full_disk(&run_output.summary) {
         run_output.record.log_matches =
             folder.fatal_lines(trial.fatal_texts.as_deref(), &run_output.record.faults);
+    } else {
+        let remedy = "free space on the disk of the store, or give another --store";
+        run_output.health.push(GateKind::ErrorRemedy.row(remedy));
     }
     trial.phases.clone_from(&run_output.summary.phases);
     if let Err(error) = super::memory::restore(&mut run_output.record, folder, &trial, prepared) {
@@ -88,8 +93,13 @@ pub(super) fn judged(
     trial.logs = run_output.logs;
     trial.environment.facts.extend(run_output.facts);
     trial.timings = run_output.timings;
-    let errors: Vec<String> =
-        summary.harness_error.into_iter().chain(run_output.harness_errors).collect();
+    let has_servers = prepared.system.programs().is_some_and(|it| it.messages().is_none());
+    let early_end = ended_before_service(&record).filter(|_| {
+        has_servers && !prepared.test().own.commands && summary.harness_error.is_none()
+    });
+    let has_ended_early = early_end.is_some();
+    let errors = summary.harness_error.or(early_end).into_iter();
+    let errors: Vec<String> = errors.chain(run_output.harness_errors).collect();
     trial.harness_error = (!errors.is_empty()).then(|| errors.join("; "));
     trial.state = match (&trial.harness_error, summary.interrupted || run_output.cut_short) {
         (Some(_), _) => RunState::HarnessError,
@@ -106,7 +116,7 @@ pub(super) fn judged(
     evidence.alarm = run_output.violation;
     // A user's checker could take the missing final reads of a broken run for lost data.
     let is_broken = trial.harness_error.is_some() && prepared.test().own.checker;
-    evidence.is_cut_short = !has_load || run_output.cut_short || is_broken;
+    evidence.is_cut_short = !has_load || has_ended_early || run_output.cut_short || is_broken;
     let obligations = prepared.obligations(effective);
     let states = if prepared.is_checked_briefly { BRIEF_STATES } else { Budget::DEFAULT.states };
     let circumstances = evidence.circumstances(&trial);
@@ -162,6 +172,8 @@ fn judge_in_time(
 
 /// Measures the thresholds of a checked run, writes its remaining files, and renders the report.
 pub(super) fn save(mut trial: Trial, record: Record, folder: &RunFolder) -> FinishedRun {
+    let complaint = complaint(&JudgedRun { trial: &trial, record: &record, folder: Some(folder) });
+    trial.health.extend(complaint);
     let grades = graded(folder, &trial, &record);
     trial.health.extend(grades.as_ref().map(Grades::rows).unwrap_or_default());
     crate::one_run::settings::threshold::measure(&mut trial, &record, grades.as_ref());
@@ -249,6 +261,7 @@ pub(super) fn panicked(
     let message = format!("{who} panicked: {}", tribunal_nodes::words_of(panic));
     trial.state = RunState::HarnessError;
     trial.harness_error = Some(message.clone());
+    trial.health.extend((status == Status::Bug).then(|| GateKind::OwnError.row("")));
     let failure = Some(Failure::new(status, message, help));
     // Rendering the report may have caused the panic, so catch a second one.
     let saved = AssertUnwindSafe(|| save(trial.clone(), Record::default(), folder));
@@ -322,7 +335,7 @@ mod tests {
         let line =
             run_log::line(&Context::new(store.path()), &Settings::default(), &done, None, true);
         assert_eq!((line.exit, line.state), (70, RunState::HarnessError));
-        assert_eq!(line.sentence, "tribunal panicked: of 3");
+        assert_eq!(line.sentence, "The harness broke: tribunal panicked: of 3");
         assert!(store.path().join(line.report.unwrap()).is_file());
         assert_eq!(folder.trial().unwrap().state, RunState::HarnessError);
     }

@@ -10,7 +10,8 @@ use tribunal_engine::{give_verdict, set_expected_apart};
 use tribunal_history::known::Sighting;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
-    Check, Finding, GateKind, Nanos, Phase, Record, RunState, Status, Trial, Verdict, View,
+    Check, EventKind, Finding, GateKind, Nanos, NodeEvent, NodeState, Phase, Record, RunState,
+    Status, Trial, Verdict, View,
 };
 
 use super::known::{Comparer, go_past_known, has_entries};
@@ -45,7 +46,7 @@ impl Question {
             trial.gates.iter().filter(|it| it.has_failed()).map(Check::kind).collect();
         if done.unsaved.is_some() || trial.health.iter().any(is_obstacle) {
             None
-        } else if !done.has_load() {
+        } else if !done.has_started() {
             crash_of(&done.record)
                 .filter(|_| !done.result().has_new_violation())
                 .map(|_| Question::Start)
@@ -79,7 +80,7 @@ impl Question {
     fn is_answered_by(self, first: &FinishedRun, again: &FinishedRun) -> bool {
         match self {
             Question::Stall => again.result().status(View::APART) == Status::Invalid,
-            Question::Start => again.has_load(),
+            Question::Start => again.has_started(),
             // After a quick recovery, time was not what the first run lacked.
             Question::Recovery => {
                 // The end of a run also waits for roles and copies, which is no lack of service.
@@ -297,7 +298,25 @@ fn crash_of(record: &Record) -> Option<Finding> {
     NoCrash.check(&exits, &Budget::DEFAULT).into_iter().find(|it| it.verdict == Verdict::Invalid)
 }
 
+/// Error about a node that ended by itself before any fault, in a run without any success. Many
+/// servers open their port, and so count as ready, before they refuse their configuration.
+pub(super) fn ended_before_service(record: &Record) -> Option<String> {
+    let first_fault = record.faults.iter().filter_map(|it| it.begun).min().unwrap_or(Nanos::MAX);
+    let error = record.node_events.iter().find_map(|event| match event {
+        NodeEvent::State { time, node, state: NodeState::Down, asked: false, detail } => (*time
+            < first_fault)
+            .then(|| format!("{node} ended before any operation had succeeded: {detail}")),
+        _ => None,
+    });
+    error.filter(|_| record.history.events().iter().all(|it| it.kind != EventKind::Ok))
+}
+
 impl FinishedRun {
+    fn has_started(&self) -> bool {
+        let is_error = self.trial.state == RunState::HarnessError;
+        self.has_load() && !(is_error && ended_before_service(&self.record).is_some())
+    }
+
     pub(crate) fn has_load(&self) -> bool {
         self.trial.phases.iter().any(|span| span.phase == Phase::Load)
     }

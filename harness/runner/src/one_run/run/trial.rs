@@ -1,11 +1,12 @@
 //! Description of a run at its start.
 
-use tribunal_history::{Environment, RunState, Trial, Verdict};
+use tribunal_history::{CommandKind, Environment, RunState, Trial, Verdict};
 
 use crate::one_run::clusters;
-use crate::one_run::next_steps::{CHECK_AGAIN, rust_call, site_flags, store_flag, system_flag};
+use crate::one_run::next_steps::{hunt_flags, rust_call, site_flags, store_flag, system_flag};
 use crate::one_run::plan::PreparedTest;
 use crate::one_run::settings::threshold::Threshold;
+use crate::text::quoted;
 
 /// Description of a run before its start.
 pub(super) fn begun(run_id: String, started: &str, prepared: &PreparedTest) -> Trial {
@@ -41,10 +42,15 @@ fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
     let context = &prepared.context;
     let (program, store) = (&context.command, store_flag(&context.store));
     let system = system_flag(&prepared.settings);
+    // Without the list, shrinking and hunts would go after the known findings.
+    let known = context.known.path.as_ref();
+    let known = known.map(|it| format!(" --known-findings {}", quoted(&it.display().to_string())));
+    let known = known.unwrap_or_default();
     let sites = site_flags(&prepared.settings);
     let command = |label: &str, verb: &str, flags: &str| {
         (label.to_owned(), format!("{program} {verb} {run_id}{flags}{store}"))
     };
+    let shrink = CommandKind::Shrink.label();
     let often = "count how often real processes fail in this way";
     let repeat = match prepared.plan.cluster.as_str() {
         // The program does not have the caller's own parts.
@@ -53,8 +59,8 @@ fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
         }
         clusters::SIM => vec![
             command("repeat it, byte for byte", "replay", ""),
-            command("shrink it, if it failed", "shrink", ""),
-            command("repeat its plan", "run --plan", ""),
+            command(shrink, "shrink", &known),
+            command(CommandKind::RunPlan.label(), "run --plan", ""),
             command(often, "replay", " --cluster process --times 20"),
         ],
         clusters::VIRTUAL => {
@@ -64,7 +70,7 @@ fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
             vec![
                 command("repeat it, byte for byte", "replay", &system),
                 command("look inside it", "replay", &format!(" {look}{system}")),
-                command("shrink it, if it failed", "shrink", &system),
+                command(shrink, "shrink", &format!("{system}{known}")),
                 command(often, "replay", &format!(" --cluster {live} --times 20{system}")),
             ]
         }
@@ -75,10 +81,25 @@ fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
                 "replay",
                 &format!(" --times 20{system}{sites}"),
             ),
-            command("shrink it, if it failed", "shrink", &format!("{system}{sites}")),
+            command(shrink, "shrink", &format!("{system}{sites}{known}")),
         ],
     };
     let programs = if prepared.test().own.is_empty() { "" } else { &system };
-    let others = [command(CHECK_AGAIN, "check", programs), command("show it as text", "show", "")];
-    repeat.into_iter().chain(others).collect()
+    let cluster = prepared.plan.cluster.as_str();
+    let check = command(CommandKind::Check.label(), "check", programs);
+    let logs = (cluster != clusters::SIM).then(|| command(CommandKind::Logs.label(), "logs", ""));
+    let other = |kind: CommandKind, words| (kind.label().to_owned(), format!("{program} {words}"));
+    let is_running = prepared.system.programs().is_some_and(|it| it.existing().is_some());
+    let further = match cluster {
+        clusters::SSH | clusters::KUBERNETES => {
+            Some(other(CommandKind::Doctor, format!("doctor --cluster {cluster}{sites}")))
+        }
+        // A hunt would choose its own faults for servers that are in use.
+        _ if is_running || !context.own.is_empty() => None,
+        _ => hunt_flags(&prepared.settings, &prepared.plan).map(|flags| {
+            other(CommandKind::Hunt, format!("hunt{flags}{known} --budget 10m{store}"))
+        }),
+    };
+    let others = [Some(check), Some(command("show it as text", "show", "")), logs, further];
+    repeat.into_iter().chain(others.into_iter().flatten()).collect()
 }

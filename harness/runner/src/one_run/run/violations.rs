@@ -1,11 +1,13 @@
 //! The violations of a run, each with the signature by which another run recognizes it.
 
+mod complaint;
 mod crash_report;
 mod crashes;
 mod failed_tests;
 mod kind;
 mod outages;
 
+pub(super) use complaint::complaint;
 pub(crate) use kind::{FailureKind, expected_failure_kinds, failure_kinds};
 
 use tribunal_engine::RunFolder;
@@ -21,7 +23,7 @@ use super::FinishedRun;
 use crate::one_run::clusters::{VIRTUAL, abilities};
 use crate::one_run::identity::{Conditions, Identity};
 use crate::one_run::known::KnownFindings;
-use crate::passwords::is_secret_name;
+use tribunal_reports::passwords::is_secret_name;
 
 const DETAILS_CHARS_MAX: usize = 400;
 /// Largest length of a place. It must fit into an entry beside a message.

@@ -90,7 +90,7 @@ fn a_failed_start_quotes_both_outputs_uncut() {
     let tribunal = Tribunal::new();
     let code = "print('x' * 3000, 'cause'); sys.exit('noise\\n' * 30 + 'y' * 3000 + ' end')";
     write_system(&tribunal, ("", code), ("", ""));
-    let ended = Ended::of(&mut run(&tribunal, "")).exits(3);
+    let ended = Ended::of(run(&tribunal, "").arg("-v")).exits(3);
     let ended = ended.prints(&format!("stdout: {} cause\n", "x".repeat(3_000)));
     ended.prints(&format!("{} end\n", "y".repeat(3_000)));
 }

@@ -20,7 +20,10 @@ for stream in (sys.stdout, sys.stderr):
         ("fatal = [\"BROKEN\"]\nready = { tcp = \"{listen.main}\", within = \"60s\" }", chatter),
         ("", ""),
     );
-    Ended::of(&mut run(&tribunal, "")).exits(1).prints("BROKEN <stderr>, and 1 more");
+    Ended::of(run(&tribunal, "").arg("-v"))
+        .exits(1)
+        .prints("BROKEN <stderr>")
+        .prints("at least 2 fatal lines");
     tribunal.call(&["check", "latest"]).exits(1).prints("BROKEN <stderr>");
     for file in ["nodes/n1/stdout.log", "nodes/n1/stderr.log"] {
         let log = stored(&tribunal, file);

@@ -93,7 +93,12 @@ impl Search {
     }
 
     fn step(&self) -> Option<Step> {
-        let steps = (1..self.moments.len()).filter_map(|position| {
+        self.steps().max_by(|a, b| a.0.total_cmp(&b.0)).map(|it| it.1)
+    }
+
+    /// Each possible rise, with the logarithm of the probability that it gives the results.
+    fn steps(&self) -> impl Iterator<Item = (f64, Step)> {
+        (1..self.moments.len()).filter_map(|position| {
             let (earlier, later) = self.moments.split_at(position);
             let sides = [earlier, later].map(pooled);
             // Few runs never prove a share of exactly 0 or 1.
@@ -101,14 +106,17 @@ impl Search {
             let fit = likelihood(&sides[0], low) + likelihood(&sides[1], high);
             let step = Step { position, low, high, is_final: sides[1].same == sides[1].runs };
             (sides[0].share() < sides[1].share()).then_some((fit, step))
-        });
-        steps.max_by(|a, b| a.0.total_cmp(&b.0)).map(|it| it.1)
+        })
     }
 
     /// The closest two moments around the step whose own runs show it.
     pub(super) fn jump(&self) -> Option<(Moment, Moment)> {
         let step = self.step()?;
-        let (earlier, later) = self.moments.split_at(step.position);
+        // A few lucky runs must not place the jump, so it spans every rise that fits about as well.
+        let best = self.steps().map(|it| it.0).fold(f64::MIN, f64::max);
+        let plausible = || self.steps().filter(|it| it.0 > best - CLEAR).map(|it| it.1.position);
+        let (earlier, later) =
+            (&self.moments[..plausible().min()?], &self.moments[plausible().max()?..]);
         let pairs = earlier.iter().flat_map(|before| later.iter().map(|after| (*before, *after)));
         pairs.filter(|it| step.is_between(&it.0, &it.1)).min_by_key(|it| it.1.at.since(it.0.at))
     }
@@ -194,6 +202,13 @@ mod tests {
     fn a_slow_rise_seldom_looks_like_a_sudden_jump() {
         let found = jumps(|at| at / 150);
         assert!(found.iter().filter(|it| it.1 - it.0 < 1_000).count() <= 10, "{found:?}");
+    }
+
+    #[test]
+    fn a_chance_low_among_many_failures_is_no_jump() {
+        let found = jumps(|at| if at > 6_283 { 100 } else { 80 });
+        let wrong = found.iter().filter(|it| !(it.0..it.1).contains(&6_283)).count();
+        assert!(wrong <= 5, "{found:?}");
     }
 
     #[test]

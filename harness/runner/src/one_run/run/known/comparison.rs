@@ -170,8 +170,8 @@ impl Comparer<'_> {
             }
         }
         doubt_after_loss(&mut trial.findings, &trial.exits);
-        put_new_first(trial, &violations, known);
         trial.health.extend(sightings(&violations, known).into_iter().map(Sighting::into_row));
+        put_new_first(trial, &violations, known);
         if violations.iter().any(|it| is_new(&it)) {
             return;
         }
@@ -215,7 +215,8 @@ fn put_new_first(trial: &mut Trial, violations: &[Violation], known: &KnownFindi
         let mut own = violations.iter().filter(|it| it.finding == *finding);
         finding.concerns_data() && own.any(|it| known.resembling(&it.signature).next().is_some())
     };
-    trial.findings.sort_by_cached_key(|it| (is_known(it), looks_known(it)));
+    let at = |finding: &Finding| finding.at.unwrap_or(Nanos::MAX);
+    trial.findings.sort_by_cached_key(|it| (is_known(it), looks_known(it), at(it)));
     if first_violation(trial).is_some_and(|it| !is_known(it) && looks_known(it)) {
         mark_worse_than_known(trial);
     }

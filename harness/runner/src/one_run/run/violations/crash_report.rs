@@ -118,6 +118,11 @@ impl CrashReport {
         self.recent.back().map(String::as_str)
     }
 
+    /// The last lines before the very last, the newest first.
+    pub(super) fn earlier_lines(&self) -> impl Iterator<Item = &str> {
+        self.recent.iter().rev().skip(1).map(String::as_str)
+    }
+
     /// Whether the program has logged its last line before, and lived on.
     pub(super) fn ends_routinely(&self) -> bool {
         let mut patterns = self.recent.iter().rev().map(|line| pattern(line));

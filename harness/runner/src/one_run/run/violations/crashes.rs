@@ -9,6 +9,7 @@ use tribunal_engine::{RunFolder, set_expected_apart};
 use tribunal_history::known::Signature;
 use tribunal_history::{ExitText, Finding, LogMatch, Nanos, NodeEvent, NodeId, NodeState, Record};
 
+use super::complaint::fatal_before_last;
 use super::crash_report::{CrashReport, is_common};
 use super::{JudgedRun, Violation};
 use crate::released::exit_text::{
@@ -95,6 +96,11 @@ fn exit<'a>(event: &'a NodeEvent, record: &Record) -> Option<Exit<'a>> {
     })
 }
 
+/// Message of a fatal line, with its reason if that follows in the next line.
+pub(super) fn fatal_message(found: &LogMatch, run: &JudgedRun<'_>) -> String {
+    fatal_line(found, run).message
+}
+
 fn fatal_line<'a>(found: &'a LogMatch, run: &JudgedRun<'_>) -> FatalLine<'a> {
     let (time, next) = run.folder.map(|it| it.time_and_next_line(found)).unwrap_or_default();
     let text = found.text.trim();
@@ -117,7 +123,7 @@ fn fatal_line<'a>(found: &'a LogMatch, run: &JudgedRun<'_>) -> FatalLine<'a> {
 }
 
 /// Times around this one in which the node had the same process.
-fn around(time: Nanos, node: NodeId, record: &Record) -> RangeInclusive<Nanos> {
+pub(super) fn around(time: Nanos, node: NodeId, record: &Record) -> RangeInclusive<Nanos> {
     let mut from = time.since(DYING_TIME);
     let mut to = time + DYING_TIME;
     for event in &record.node_events {
@@ -165,8 +171,10 @@ impl Exit<'_> {
             None => (CrashReport::of(self.text.last_lines.lines()), None),
         };
         let status = without_readiness(self.text.status);
+        let last = report.last_line().filter(|_| !report.ends_routinely());
+        let lines: Vec<_> = fatal_before_last(&report).into_iter().chain(last).collect();
         // A line from before a segmentation fault is about something else.
-        let reason = report.last_line().filter(|_| !is_sudden(status) && !report.ends_routinely());
+        let reason = (!is_sudden(status) && !lines.is_empty()).then(|| lines.join(" / "));
         let words = report.message().or_else(|| reason.map(|line| format!("{status}: {line}")));
         // Such a line stays in the message, which must not depend on the machine's speed.
         let is_old = last_line_at.is_some_and(|it| it + ABORTING_TIME < self.time);

@@ -18,7 +18,7 @@ pub(super) fn note(gaps: &[Gap], folder: &RunFolder, output: &mut RunOutput) {
     let remedy = match (&leftovers, &expired) {
         (Some(_), _) => "remove these files, and keep the nodes' files in {data}",
         (_, Some(_)) => "make the certificate last a day, and name it in an option",
-        _ => "try the plan in real time, with `tribunal replay --cluster namespace`",
+        _ => "test this system in real time, with --cluster namespace",
     };
     let inexact =
         joined([leftovers, expired, listed(gaps, GapKind::Inexact, "may differ from Linux")]);

@@ -85,6 +85,7 @@ impl Launch<'_> {
             // The machine may allow no world at all, which the probe explains.
             tribunal_world::probe(&program)?;
             output.harness_errors.insert(0, breakdown(&ending, &errors));
+            output.health.push(tribunal_history::GateKind::OwnError.row(""));
             output.cut_short = true;
         }
         let Ok(ending) = ending else {

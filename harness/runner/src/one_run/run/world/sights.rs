@@ -5,7 +5,7 @@ use tribunal_engine::{RunFolder, StoreError};
 use tribunal_world::{Looking, SIGHTS_FILE, Sights};
 
 use crate::one_run::plan::PreparedTest;
-use crate::passwords::{WORD_END, find_passwords, is_secret_name};
+use tribunal_reports::passwords::{WORD_END, find_passwords, is_secret_name};
 
 /// Values that logs mask, and the passwords in options and commands. A client sends those too,
 /// although nobody logs them.

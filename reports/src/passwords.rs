@@ -6,7 +6,7 @@ use std::ops::Range;
 pub const WORD_END: char = '\0';
 
 /// Stands in an archive for the path of the home folder.
-pub(crate) const HOME: &str = "[home]";
+pub const HOME: &str = "[home]";
 
 /// Spaces between words. A text that was pasted from a page may have the second.
 const SPACES: [char; 2] = [' ', '\u{a0}'];
@@ -20,7 +20,7 @@ const SECRET_WORDS: &str = "password passwd passphrase pass pwd pw secret token 
 
 /// Words in a name whose value only describes a secret, or is no secret despite its ending.
 const OTHER_WORDS: &str = "file path dir method mode type plugin converter enabled user username \
-                           host port url uri ttl timeout length bypass valkey";
+                           host port url uri ttl timeout length bypass valkey dist";
 
 /// Values that are a choice, as in `ALLOW_EMPTY_PASSWORD=yes`.
 const SWITCHES: &str = "yes no true false on off 0 1 none";
@@ -53,7 +53,9 @@ pub fn is_secret_name(name: &str, value: &str) -> bool {
         .any(|word| SECRET_WORDS.split(' ').any(|it| word.ends_with(it)));
     let is_path =
         value.starts_with("/run/") || [".key", ".pem"].iter().any(|it| value.ends_with(it));
-    is_named && !value.is_empty() && !is_listed(SWITCHES, value) && !is_path
+    // As in Tribunal's own `max-writes-per-key`.
+    let is_count = name.ends_with("per-key");
+    is_named && !is_count && !value.is_empty() && !is_listed(SWITCHES, value) && !is_path
 }
 
 /// Places of passwords: in URLs, after `NAME=` or `NAME:`, and after flags.
