@@ -84,7 +84,7 @@ def short(lab: Lab) -> None:
 def new_pods(lab: Lab) -> None:
     # This run is longer than the first deadline of its Job.
     lab.run(f"{NEW} {FAULTS} --time-limit 70s").exits(0)
-    lab.run(f"{NEW} {FAULTS} --option serializable=1").exits(1, "stale")
+    lab.run(f"{NEW} {FAULTS} --option serializable=1").exits(1, "Stale read")
     assert not lab.items("jobs,pods")
 
 
@@ -97,7 +97,7 @@ def clocks_and_disks(lab: Lab) -> None:
 def existing_pods(lab: Lab) -> None:
     lab.create_etcd()
     before = state(lab)
-    lab.run(f"{EXISTING} {FAULTS} --option serializable=1").exits(1, "stale")
+    lab.run(f"{EXISTING} {FAULTS} --option serializable=1").exits(1, "Stale read")
     # This run meets the values of the first.
     lab.run(f"{EXISTING} {FAULTS}").exits(0)
     await_agents_end(lab)

@@ -249,7 +249,7 @@ def running_already() -> None:
     (folder / "system.toml").write_text(text)
     before, flags = rig("state", *hosts), f"--system {folder} --rate 50 --nemesis partition"
     run(hosts, f"{flags},packet,pause").ends(0)
-    run(hosts, f"{flags} --option serializable=1").ends(1, "stale read")
+    run(hosts, f"{flags} --option serializable=1").ends(1, "Stale read")
     run(hosts[::-1], flags).ends(ENVIRONMENT, "host n3")
     assert rig("state", *hosts) == before
     for host in hosts:

@@ -72,9 +72,14 @@ fn table(batch: &Batch, screen: Screen) -> String {
     if rows.len() > ROWS_MAX {
         out.push_str(&format!("  (not shown: {} more rows)\n", rows.len() - ROWS_MAX));
     }
-    let is_brief = !screen.is_verbose && tally.invalid > 0;
-    let is_shown =
-        |row: &&Check| !is_brief || row.has_failed() || row.kind() == GateKind::AssertionNote;
+    let is_shown = |row: &&Check| match row.kind() {
+        _ if screen.is_verbose || row.has_failed() => true,
+        GateKind::AssertionNote => true,
+        // Each kind of fault has several of these.
+        GateKind::Installed(_) | GateKind::OperationsUnder(_) | GateKind::Noticed(_) => false,
+        GateKind::Successes => false,
+        _ => tally.invalid == 0,
+    };
     for row in batch.coverage.iter().filter(is_shown).take(ROWS_MAX) {
         let failed = row.passed == Some(false);
         let run_status = if failed { RunStatus::Unknown } else { RunStatus::Valid };

@@ -1,4 +1,11 @@
 //! The CAP theorem, measured: what each side of a partition served, and how stale its reads were.
+//!
+//! A *side* consists of nodes that can reach each other. A cut that leaves no separate sides, such
+//! as a bridge, gets one row for all nodes. The served share counts all operations alike, so a
+//! system that serves only some functions on a minority may seem to give up nothing.
+//!
+//! *Staleness* is the time from the acknowledgement of the missed change to the start of the read.
+//! For a counter it is a lower bound, because a sum does not say which adds it lacks.
 
 use tribunal_history::extent::staleness;
 use tribunal_history::{Call, FaultFamily, Nanos, NodeId, PartitionTotals, Record, Served, Trial};
@@ -241,7 +248,10 @@ impl Partitions {
     pub(crate) fn service(&self) -> Option<String> {
         self.sentence(false)?;
         let partitions = counted(self.totals.partitions, "partition", "partitions");
-        let but = self.unserved.as_ref().map(|it| format!(", but nothing on a side of {it}"));
+        let is_hidden =
+            matches!(GivenUp::of(&self.totals), GivenUp::Neither | GivenUp::Consistency);
+        let unserved = self.unserved.as_ref().filter(|_| is_hidden);
+        let but = unserved.map(|it| format!(", but nothing on a side of {it}"));
         Some(format!("{} during {partitions}{}", self.shares(), but.unwrap_or_default()))
     }
 

@@ -284,12 +284,13 @@ fn about(trial: &Trial) -> String {
     if plan.cluster == "none" {
         return "a recorded history".to_owned();
     }
+    let has_load = trial.phases.iter().any(|it| it.phase == tribunal_history::Phase::Load);
+    let load = if has_load { format!(" · {}", plan.time_limit) } else { String::new() };
     format!(
-        "{} on {} · {} · {}",
+        "{} on {} · {}{load}",
         clean(&plan.system, 60),
         clean(&plan.cluster, 30),
         counted(u64::from(plan.nodes), "node", "nodes"),
-        plan.time_limit,
     )
 }
 

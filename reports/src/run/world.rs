@@ -26,7 +26,10 @@ pub(super) fn add_sentences(trial: &Trial, notes: &mut Notes) {
         notes.first.push(sentence(start, &row.figure));
     }
     if let Some(row) = trial.health_row(GateKind::CrashPlaces).filter(|_| is_failed) {
-        notes.first.push(sentence("Places of crashes", &row.figure));
+        // Of several faults, the row may tell one that has nothing to do with the violation.
+        let is_single = trial.plan.schedule.faults.len() == 1;
+        let list = if is_single { &mut notes.first } else { &mut notes.details };
+        list.push(sentence("Places of crashes", &row.figure));
     }
     if let Some(row) = trial.health_row(GateKind::Holds) {
         // A hunt draws dozens of holds, and shrinking leaves those that matter.

@@ -145,7 +145,9 @@ fn why(say: &Speaker<'_>, verifier: &Verifier<'_>, versions: (u32, u32), basis: 
         Basis::Fact(number) => format!(": {}", say.fact(&say.analysis.facts[number as usize])),
         Basis::Known => match verifier.evidence(versions.0, versions.1) {
             Some(Evidence::List(read)) => as_listed(read),
-            Some(Evidence::Update(read)) => format!(", which {} had read", say.who(read)),
+            Some(Evidence::Update(read)) => {
+                format!(", since {} had read the earlier value", say.who(read))
+            }
             Some(Evidence::FirstChain) => {
                 ", since only updates lead from the initial value to the earlier one".to_owned()
             }

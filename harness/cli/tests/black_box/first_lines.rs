@@ -157,3 +157,11 @@ fn doctor_quotes_the_complaint_of_a_node() {
     let ended = call(&tribunal, &format!("doctor --system {}", folder.display())).exits(3);
     assert!(!ended.prints("unknown flag -x").stderr.contains("--flag"));
 }
+
+#[test]
+fn a_batch_lists_its_passed_gates_only_on_request() {
+    let batch = "run --cluster sim --nemesis partition --seed 1 --runs 2 --time-limit 8s --rate 50";
+    let gate = "partition faults installed ✓";
+    assert!(!call(&Tribunal::new(), batch).exits(0).stdout.contains(gate));
+    call(&Tribunal::new(), &format!("{batch} -v")).exits(0).prints(gate);
+}

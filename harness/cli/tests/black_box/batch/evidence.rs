@@ -29,7 +29,7 @@ fn thin_runs_pass_with_the_evidence_of_earlier_and_later_ones() {
         [13, 14, 15].map(|seed| call(&Tribunal::new(), &format!("{SHORT} --seed {seed}")).code);
     assert_eq!(alone, [2, 0, 2].map(Some));
     let tribunal = Tribunal::new();
-    let batch = format!("{SHORT} --seed 13 --runs 3 --threshold unknown<=0%");
+    let batch = format!("{SHORT} --seed 13 --runs 3 --threshold unknown<=0% -v");
     call(&Tribunal::new(), &batch).exits(0).prints("in 1 of 3 runs");
     call(&tribunal, &format!("{batch} --keep-all")).exits(0).prints("in 1 of 3 runs");
     assert!(call(&tribunal, "index").stdout.starts_with("VALID"));

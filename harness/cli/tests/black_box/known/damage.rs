@@ -84,7 +84,7 @@ fn slow_test_run_and_check_show_the_new_counterexample() {
     let project = Project::knowing(&entry);
     let ran = run(&project, &["counter", "stale", "twice"]).exits(1);
     for ended in [ran, project.call("check latest").exits(1)] {
-        let headline = ended.stdout.lines().nth(1);
+        let headline = ended.stdout.lines().nth(2);
         assert!(headline.is_some_and(|it| it.contains("too high")), "{}", ended.stdout);
     }
 }

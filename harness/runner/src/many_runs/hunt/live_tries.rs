@@ -66,7 +66,7 @@ impl RunningHunt<'_> {
         if self.interrupts.is_interrupted() {
             "the hunt was interrupted".clone_into(&mut tries.remark);
         } else if stop.is_interrupted() {
-            "--budget and half of --shrink-budget were over".clone_into(&mut tries.remark);
+            "the time for live runs was over; raise --shrink-budget".clone_into(&mut tries.remark);
         }
         Ok(())
     }
