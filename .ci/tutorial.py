@@ -22,9 +22,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
-VERDICT = re.compile(
-    r"(VALID|INVALID|UNKNOWN|ERROR|[✓✗]|the regression test|reproduced|stopped) "
-)
+VERDICT = re.compile(r"(VALID|INVALID|UNKNOWN|ERROR|[✓✗]|the regression test|reproduced|stopped) ")
 # Seconds for a command, and for its cleanup after an interrupt.
 COMMAND_TIMEOUT = 180
 CLEANUP_TIMEOUT = 30

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Tests Tribunal's exit codes on a matrix of defects, claims, disturbances, workloads and commands.
 
-Ends with 1 if a cell breaks a rule. CONTRIBUTING.md describes the matrix.
+Ends with 1 if a cell breaks a rule. README.md in this folder describes the matrix.
 """
 
 import argparse

@@ -1,7 +1,7 @@
 //! Isolation levels of transactions on lists and on registers.
 //!
 //! The definitions are those of Adya, *Weak Consistency* (1999), with the workloads and names of
-//! Kingsbury and Alvaro, *Elle* (VLDB 2020). `docs/design/transaction-rules.md` has the rules.
+//! Kingsbury and Alvaro, *Elle* (VLDB 2020). `docs/checkers/transactions.md` has the rules.
 //!
 //! A check has these parts, each in its own module:
 //!

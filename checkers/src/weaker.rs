@@ -3,8 +3,11 @@
 //!
 //! A [`trace::Trace`] contains the reads and writes of a history, sorted by session, and
 //! [`read_sources::ReadSources`] adds the write from which each read got its value. For most
-//! models, the result is a [`relation::Relation`] that must have no cycle. The definitions, proofs
-//! and limits are in `docs/design/weaker-rules.md`.
+//! models, the result is a [`relation::Relation`] that must have no cycle. The definitions are in
+//! `docs/checkers/weaker-models.md`.
+//!
+//! A write of unknown outcome that nobody saw is left out, and so is a read with several possible
+//! writers. That only removes constraints, so a violation without them is real.
 
 mod argument_builder;
 mod blocks;

@@ -4,6 +4,11 @@
 //! agent cuts links and applies packet faults inside the namespace, and they stay in force when the
 //! node is killed and started again. Controller and agent communicate over [`protocol`].
 //!
+//! The engine publishes the ports for clients, the admin channel and the agent on 127.0.0.1. Agents
+//! and admin channels require a token, which is new for each run; a node does not know those of the
+//! agents. An agent that has lost its controller heals all faults and ends. The node shares its
+//! process namespace, and ends with it.
+//!
 //! This crate is a part of the program; write your tests with `tribunal-runner`. Its released items
 //! keep working. New ones are hidden and may change.
 

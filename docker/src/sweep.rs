@@ -1,4 +1,9 @@
 //! Removes the containers and networks of runs.
+//!
+//! Only objects with the labels of a run are considered. A run is alive if its ledger, whose path
+//! is in the mark, is locked. Without a ledger, it is alive if its controller is. If the mark is
+//! then from another boot or process namespace, the run may belong to another machine or container
+//! that uses this engine, so its objects are kept and reported.
 
 use std::collections::{BTreeMap, HashMap};
 

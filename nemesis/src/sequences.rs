@@ -1,4 +1,8 @@
 //! Faults that a live run adds during another one.
+//!
+//! An added fault hits the nodes of the first fault, or others. Kills and power cuts go only to the
+//! same nodes, so that a majority keeps running. It begins in the first half of the first fault, or
+//! when a node becomes leader.
 
 use tribunal_history::{
     Action, At, FaultAim, FaultFamily, Nanos, Place, PlannedFault, Random, Seed, Targets, Trigger,

@@ -1,5 +1,5 @@
 //! Maelstrom's grades of a run: messages for each operation, stable latencies and availability.
-//! See `docs/maelstrom-grades.md`.
+//! See `docs/maelstrom.md`.
 
 mod availability;
 pub(crate) mod figures;

@@ -1,7 +1,7 @@
 //! Logs of all nodes: merged with faults and operations, and compared with those of other runs.
 //!
 //! The caller reads the files and gives each line to a [`KindCounter`] and a [`Merger`], whose
-//! memory is bounded. `docs/design/log-clues.md` has the rules.
+//! memory is bounded. `docs/logs.md` is the guide.
 
 mod baseline;
 mod change;

@@ -3,7 +3,7 @@
 //!
 //! All checkers of a row judge the same histories of a register. Each history is converted to the
 //! form of each checker in advance, so the times cover only the checks. The benchmark stops if a
-//! checker gives a wrong verdict. `docs/design/benchmarks.md` explains the table.
+//! checker gives a wrong verdict. `scripts/measure/README.md` explains the table.
 
 mod judge;
 mod row;

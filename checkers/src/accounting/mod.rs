@@ -4,7 +4,7 @@
 //! Each checker tracks a number or the elements of a collection through a history, without
 //! searching for an order of the operations. Memory is proportional to the history, and time nearly
 //! so; the checkers state their own bounds. The rules are those of Jepsen's checkers of the same
-//! names, made exact where Jepsen's are not. `docs/design/accounting-rules.md` lists claims, rules
+//! names, made exact where Jepsen's are not. `docs/checkers/accounting.md` lists claims, rules
 //! and differences.
 //!
 //! All accounting checkers follow these rules: an operation that ended `fail` had no effect; one

@@ -39,7 +39,7 @@ use crate::{Budget, Checker};
 /// without a violation and without a stable element.
 ///
 /// O(operations + elements in all reads); memory proportional to the same.
-/// Source: Jepsen's `checker/set-full`; the differences are in `docs/design/accounting-rules.md`.
+/// Source: Jepsen's `checker/set-full`; the differences are in `docs/checkers/accounting.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SetFull {
     linearizable: bool,
@@ -162,6 +162,10 @@ impl<'a> Lifetimes<'a> {
     }
 
     /// Records the elements in all reads, from the last read to the first as [`Element`] requires.
+    ///
+    /// Each element counts the reads that show it without interruption. Where this count stops,
+    /// there is the last read that lacks the element. So a read costs time only for the elements
+    /// that it shows.
     fn enter_reads(&mut self) -> Result<(), UnknownReason> {
         let (key_calls, count) = (self.key_calls, self.reads.len() as u32);
         let list = |at: u32| key_calls.elements(&key_calls.calls[at as usize]);

@@ -35,7 +35,7 @@ use crate::{Budget, Checker};
 /// The verdict is unknown if an acknowledged element was not delivered, but may still be in the
 /// queue or with an operation of unknown outcome; and if no operation ended `ok`. O(n log n);
 /// memory proportional to operations and distinct elements. Source: Jepsen's `checker/total-queue`;
-/// `docs/design/accounting-rules.md` lists the differences.
+/// `docs/checkers/accounting.md` lists the differences.
 #[derive(Clone, Copy, Debug)]
 pub struct TotalQueue {
     loses: bool,

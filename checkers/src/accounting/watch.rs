@@ -25,7 +25,7 @@ use operations::Operations;
 const ITEM_BYTES: u64 = 160;
 
 /// Checks that watches are ordered, complete, free of duplicates and resumable, and that ranges
-/// show the store at one revision. `docs/design/watch-rules.md` has the rules.
+/// show the store at one revision. `docs/checkers/watch.md` has the rules.
 ///
 /// | Function | Argument | Result |
 /// |---|---|---|

@@ -1,6 +1,60 @@
 //! Transactions on lists that no later event can make relevant, so that a check may drop them.
 //!
-//! The proof is in `docs/design/online.md`, under *Dropping transactions*.
+//! Registers have no such cut, because reads do not show the order of their writes.
+//!
+//! The history so far must have the isolation level. The *rest* is the smallest set that contains
+//!
+//! - every transaction that is open or recent, or that uses a key of such a transaction;
+//! - every transaction that began after one of the rest ended `ok`;
+//! - every transaction with a step that may follow a step of the rest on the same key.
+//!
+//! The longest list orders the reads and appends of a key. Appends that no read shows come last, in
+//! any order. So do all steps of a key whose lists disagree, or to which a retry appends a failed
+//! value again.
+//!
+//! The other transactions are the *past*. They are dropped, except those whose appends the rest has
+//! read. These stay with an unknown outcome, each in a process of its own.
+//!
+//! **Theorem.** If no later transaction uses a key of the past, the whole history has the level if
+//! and only if what remains has it.
+//!
+//! *Proof.* What remains has fewer results and fewer orders of processes and of time, and every
+//! element that it reads has its append. So an execution of the whole history explains it.
+//!
+//! Conversely, take the execution of the history so far and keep only the past, which has seen
+//! nothing of the rest. Then run the rest as in the execution of what remains, and let it see all
+//! of the past. Each list that the rest reads begins with all committed appends of the past to that
+//! key, in their order, so its results stay the same. No transaction of the rest ended before one
+//! of the past began. Every dependency between the two leads from the past to the rest, so there is
+//! no new cycle, and no new write that a read misses. ∎
+//!
+//! # Runs with final reads
+//!
+//! A long run uses this cut in `harness/engine/src/judge/window/lists.rs`. Its load uses no key
+//! after the last append, but its final reads use every key again. They also show the order of the
+//! last appends, and which transactions of unknown outcome have committed. So the parts that are
+//! judged during the load only raise alarms. After the run, each part is judged again, together
+//! with the final reads of the keys of its past.
+//!
+//! A key counts as used by the rest until its last append has begun. It also does if a final read
+//! misses an append whose transaction ended `ok` or was seen by any read. A transaction of the past
+//! is dropped only if it shares no key with the rest. Its keys are then *closed*: the checkers see
+//! no step on them, in any transaction. So no outcome changes.
+//!
+//! **Theorem.** If the part with these final reads has the level, the run has it if and only if the
+//! run without the closed keys has it.
+//!
+//! *Proof.* Every other key keeps all its steps, so an execution of the whole run explains what
+//! remains. This holds for any set of keys, so a violation among some keys is one of the run.
+//!
+//! Conversely, take the execution of the part with the final reads, and keep only the past. Then
+//! run the rest as above, and the final reads with it. A final read has every committed append of
+//! the past to its key, in the order of that execution, so it may see all of the past. The rest has
+//! no other step on a closed key. A reported order that contradicts a list is a violation on that
+//! key alone, in the part or in what remains. ∎
+//!
+//! If the load does use a key of the past, or a result has other steps than were requested, the run
+//! is judged as a whole.
 
 use tribunal_history::{History, ValueId};
 

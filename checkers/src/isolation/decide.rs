@@ -1,4 +1,7 @@
 //! Decides whether transactions have an isolation level.
+//!
+//! Transactions on registers are judged as a whole, because a read may return any old value, and
+//! the order of old writes may depend on the last read.
 
 use std::cell::{Cell, OnceCell};
 

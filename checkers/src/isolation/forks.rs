@@ -4,7 +4,7 @@
 //! The level allows lists that disagree, but each list shows an order of its key: its committed
 //! elements, and after them all other committed appends. A history is invalid if one list of each
 //! key gives a cycle. So a further read can only add violations. The whole rule is in
-//! `docs/design/transaction-rules.md`, under *Lists at read uncommitted*.
+//! `docs/checkers/transactions.md`, under *Lists at read uncommitted*.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

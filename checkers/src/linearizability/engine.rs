@@ -2,8 +2,7 @@
 //!
 //! Every search places one operation after another and backtracks where none is legal. The problem
 //! is NP-complete, so each search needs exponential time in the worst case and stops when its
-//! [`Budget`] ends. `docs/design/search.md` contains the rules that keep the searches short, with
-//! proofs.
+//! [`Budget`] ends. `space` contains the rules that keep the searches short, with proofs.
 //!
 //! The files, in the order in which to read them:
 //!
@@ -26,6 +25,14 @@
 //! 7. `states`, `crash_counts` and `index` store each state and each count of crashed operations
 //!    once, and number them. `input_numbers` does the same for inputs. `meter` counts states and
 //!    bytes against the budget.
+//!
+//! The just-in-time search is known to be slow in three cases:
+//!
+//! - Among crashed writes of few values, only a rare choice much earlier explains a late read.
+//!   Depth first changes its latest choices first.
+//! - Appended tokens repeat, and many open puts may all have taken effect in between.
+//! - The model has no look-ahead hints, as for queues with repeated values, and a dozen operations
+//!   are open at a time.
 
 mod antichain;
 mod breadth_first;
@@ -83,8 +90,8 @@ pub(crate) enum Aim {
 /// Algorithm that searches for a legal order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Engine {
-    /// The default: just-in-time linearization (Lowe 2017, §4) with the rules of
-    /// `docs/design/search.md`.
+    /// The default: just-in-time linearization (Lowe 2017, §4) with further rules that leave out
+    /// steps without losing a legal order.
     #[default]
     JustInTime,
     /// The search of Wing and Gong, which visits no configuration twice (Lowe 2017, §3), with three

@@ -52,14 +52,14 @@ const LATER_PARALLEL_STATES_MIN: u64 = 5_000;
 /// Judges whether every key behaves like one atomic copy (Herlihy and Wing 1990).
 ///
 /// Keys are judged independently of each other, on up to eight threads; those that need a long
-/// search only as long as no key is in violation. The finding describes the first bad key in the
-/// order of [`tribunal_history::Value`], with its counterexample. Separate code confirms each
+/// search only as long as no key is in violation. The finding describes the key with the earliest
+/// violation that was proven, with its counterexample. Separate code confirms each
 /// verdict. For *valid*, it replays a legal order. For *invalid*, it tries every order of the
 /// operations in the counterexample; if there are too many, the finding says so.
 ///
 /// Cost: near-linear if one of the model's algorithms applies. Otherwise exponential in the number
 /// of operations open at a time in the worst case, limited by the budget. See
-/// `docs/design/linearizability-rules.md`.
+/// `docs/checkers/linearizability.md`.
 #[derive(Clone, Copy, Debug)]
 pub struct Linearizable<N = Cell> {
     model: N,

@@ -18,8 +18,7 @@ pub struct Applied {
     pub why_kept: Option<(String, usize)>,
 }
 
-/// Drops crashed operations that change no state: rule **N2** in
-/// `docs/design/deciding.md`.
+/// Drops crashed operations that change no state: rule **N2** in `models/cell/normal.rs`.
 ///
 /// Adding or removing such an operation in an order does not affect the others. O(n).
 pub fn drop_pure<M: Model>(model: &M, operations: &mut Vec<Interval<M>>) -> Applied {

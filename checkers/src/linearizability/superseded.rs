@@ -1,6 +1,27 @@
 //! Operations on registers that no later event can make relevant, so that a check may drop them.
 //!
-//! The proof is in `docs/design/online.md`, under *Dropping operations*.
+//! `near_linear/register.rs` defines clusters and blocks. Let f be the first end and s the last
+//! beginning in a block; the block of the initial value has f = −∞. Let t be the beginning of the
+//! oldest operation that may still end. Among the blocks with f < t, let U have the largest s. The
+//! history so far must be linearizable. Later events are arbitrary, and may even repeat values.
+//!
+//! *Every other block B with f(B) < min(s(U), t) is dropped.* The history is linearizable and
+//! f(B) < s(U), so s(B) < f(U) < t. Take a legal order of the whole history. B comes before the
+//! first write of U, and every operation that ends later comes after that write. So none of these
+//! sees B, and the order stays legal without B.
+//!
+//! Conversely, take a legal order of the rest. The choice of U gives s(B) ≤ s(U). So each remaining
+//! block X other than U has f(X) ≥ min(s(U), t) ≥ s(B). Also f(U) > s(B), so no operation of the
+//! rest ended before one of B began. The rest begins with a write, apart from unseen cas, which may
+//! be left out. So the dropped blocks fit in front of it, in their old order. ∎
+//!
+//! *Of the reads of a cluster that ended before t, only the first to end and the last to begin
+//! stay.* Any other read began before the last one began, and ended after the first one ended. So
+//! its interval contains the moment of one of the two, or a moment between theirs. The register has
+//! the value all that time. ∎
+//!
+//! Failed operations and reads without an answer are dropped too. Writes of unknown outcome stay
+//! until they are seen.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,7 @@
 //! Gives every object of a checker the same initial value.
+//!
+//! Operations that ended before all others began come first in every order. So a history is legal
+//! from an initial value exactly if it is legal after the operations that create that value.
 
 use std::collections::BTreeSet;
 

@@ -82,7 +82,9 @@ impl Blocks {
         Ok(blocks)
     }
 
-    /// Whether an order of the blocks exists that respects session order. O(n log n).
+    /// Whether an order of the blocks exists that respects session order. The key is sequentially
+    /// consistent if and only if it does: session order must keep the ranks within each block, and
+    /// must order no blocks in a cycle. O(n log n).
     pub(crate) fn respect_sessions(&self, read_sources: &ReadSources<'_>) -> bool {
         let mut pairs: Vec<(u32, u32)> = Vec::new();
         for access in 0..self.block.len() {

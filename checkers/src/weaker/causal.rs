@@ -1,4 +1,9 @@
 //! The checkers `causal-consistency` and `causal-convergence`.
+//!
+//! The checker sorts the accesses topologically by session order and reads-from, and computes a
+//! vector clock for each. A read is compared only with the last write to its key that each session
+//! has in the read's causal past, because the session's earlier writes precede that one. This takes
+//! O(n · k) time for k sessions, as in AWDIT (Møldrup and Pavlogiannis 2025).
 
 use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
 use tribunal_history::properties::{CAUSAL_CONSISTENCY, CAUSAL_CONVERGENCE};
@@ -36,7 +41,7 @@ const CAUSAL_ANOMALIES: [&str; 4] =
 /// The checker searches for the bad patterns of Bouajjani, Enea, Guerraoui and Hamza (POPL 2017,
 /// §3). The result is exact where each value read has one writer. Otherwise a violation found is
 /// still a violation, and without one the verdict is *unknown*. O(n · k) for k sessions. See
-/// `docs/design/weaker-rules.md`.
+/// `docs/checkers/weaker-models.md`.
 #[derive(Clone, Copy, Debug)]
 pub struct CausalConsistency {
     convergent: bool,

@@ -34,7 +34,7 @@ use crate::{Budget, Checker};
 /// The verdict is *unknown* if fewer than two processes have a final read of a key that was
 /// written, or if a violation needs an unmarked read that may not be final, because its client
 /// crashed later or a write of unknown outcome had not ended. Values may repeat. O(n log n). See
-/// `docs/design/weaker-rules.md`.
+/// `docs/checkers/weaker-models.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Convergence {
     settle: Nanos,

@@ -1,4 +1,19 @@
 //! Order of writes that each session guarantee demands.
+//!
+//! Each guarantee only makes more writes visible to an operation, and a visible write only adds
+//! demands on the order of writes. So it is enough to consider the least visibility that the
+//! guarantees allow:
+//!
+//! - *Read your writes*: the earlier writes of a session to a key precede the write that it then
+//!   reads.
+//! - *Monotonic reads*: the writes that a session has seen on a key precede the write that it then
+//!   reads.
+//! - *Monotonic writes*: each write precedes the next write of its session.
+//! - *Writes follow reads*: the writes that a session has seen precede those that it then makes.
+//!   With *read your writes*, it has also seen its own.
+//!
+//! For a read of nil, such a write would have to precede the initial state. A set of guarantees is
+//! contradictory if and only if its demands have a cycle.
 
 use std::collections::HashMap;
 

@@ -21,7 +21,7 @@ use crate::{Budget, Checker};
 /// last write. The orders of different keys are independent.
 ///
 /// O(n log n) for a key whose values identify their writers; otherwise the search of
-/// [`crate::SequentialConsistency`]. See `docs/design/weaker-rules.md`.
+/// [`crate::SequentialConsistency`]. See `docs/checkers/weaker-models.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PerKeySequential;
 

@@ -1,4 +1,15 @@
 //! The checker `pram`: every process sees the writes of each other process in their order.
+//!
+//! For each process p, the checker infers pairs until no new ones follow. It begins with session
+//! order, and with each write before p's reads of its value. If a write w′ precedes a read of p
+//! that saw another write w to the same key, then w′ precedes w. A cycle is a violation, and so is
+//! a write that precedes a read of nil from its key.
+//!
+//! *Complete.* The reads r₁, r₂, … of p are ordered. Place all operations that precede r₁, in any
+//! order that respects the pairs, and then r₁. Continue with the other operations that precede r₂,
+//! then r₂, and so on. Every write to the key of rᵢ that precedes rᵢ is the write that rᵢ saw, or
+//! precedes that write. So rᵢ returns the last write. ∎ This is the argument for the pattern
+//! `CyclicHB` of Bouajjani and others (2017).
 
 use tribunal_history::anomalies::VALUE_FROM_NOWHERE;
 use tribunal_history::properties::PRAM;
@@ -24,7 +35,7 @@ use crate::{Budget, Checker};
 ///
 /// The result is exact where each value read has one writer. The checker judges one process at a
 /// time by saturation (the read-map case of Wei et al., TPDS 2016, is polynomial); O(n · k) for
-/// each round and process. See `docs/design/weaker-rules.md`.
+/// each round and process. See `docs/checkers/weaker-models.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Pram;
 

@@ -25,7 +25,7 @@ use crate::{Budget, Checker};
 ///
 /// Real time counts, but reads need not agree on an order. Linearizability implies this model,
 /// which is independent of the models of session order. Values may repeat. O(n log n). See
-/// `docs/design/weaker-rules.md`.
+/// `docs/checkers/weaker-models.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Regular;
 

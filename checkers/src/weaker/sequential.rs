@@ -30,7 +30,7 @@ use crate::{Budget, Checker};
 /// the problem is NP-complete (Gibbons and Korach 1997). The checker works in stages: it checks
 /// causal convergence, which sequential consistency implies; it infers the order of operations
 /// until nothing new follows; then it searches within the budget. A *valid* verdict rests on an
-/// order that separate code has checked. See `docs/design/weaker-rules.md`.
+/// order that separate code has checked. See `docs/checkers/weaker-models.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SequentialConsistency;
 

@@ -33,7 +33,7 @@ use crate::{Budget, Checker};
 /// four if and only if all four are valid.
 ///
 /// The result is exact where each value read has one writer. O(n log n). See
-/// `docs/design/weaker-rules.md`.
+/// `docs/checkers/weaker-models.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SessionGuarantees;
 

@@ -28,7 +28,7 @@ use crate::{Budget, Checker};
 /// *invalid* if Δ is larger. A key that no Δ explains is *invalid* in both cases. Δ is as accurate
 /// as the recorder's clock, because it is computed from the times of events. Whether a key is
 /// linearizable depends only on the order of events. O(n log n), and 64 times that for keys that
-/// are not linearizable. See `docs/design/weaker-rules.md`.
+/// are not linearizable. See `docs/checkers/weaker-models.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct BoundedStaleness {
     limit: Option<Nanos>,

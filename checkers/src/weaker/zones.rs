@@ -73,6 +73,10 @@ impl<'a> Zones<'a> {
     /// hold. First, no member of a block ended before the beginning of another member that must
     /// precede it. Second, no two blocks each have a member that ended before a member of the other
     /// began. Longer cycles need no check, because any longer cycle of blocks contains such a pair.
+    ///
+    /// *Proof.* Let f be the first end and s the last beginning in a block, so that B must precede
+    /// C if and only if f(B) < s(C). In a cycle, let B have the least f, let P be its predecessor,
+    /// and let Q be that of P. Then f(B) ≤ f(Q) < s(P), so B must also precede P. ∎
     fn conflict(&self, interval: impl Fn(usize) -> Interval) -> Option<ZoneConflict> {
         let mut zones: Vec<Zone> = Vec::new();
         let block = |access: &u32| self.blocks.block[*access as usize];

@@ -5,6 +5,7 @@
 
 mod flags;
 mod key_pages;
+mod limits;
 mod lists;
 mod nemeses;
 mod schemas;
@@ -22,8 +23,8 @@ const REWRITE: &str = "TRIBUNAL_WRITE_REFERENCE";
 fn files() -> Vec<(String, String)> {
     let pages = [
         ("exit-codes", lists::exit_codes()),
-        ("planted-bugs", lists::bugs()),
         ("reference/flags", flags::page()),
+        ("reference/limits", limits::page()),
         ("reference/model-list", lists::models()),
         ("reference/nemeses", nemeses::page()),
         ("reference/system-list", systems::page()),

@@ -1,7 +1,7 @@
 //! Files in which programs report their assertions, in the format of the Antithesis SDK.
 //!
 //! Each start of a program gets a new regular file, because some SDKs empty their file and
-//! refuse a pipe. `docs/design/assertion-rules.md` has the rules. These items may change in any
+//! refuse a pipe. `docs/design/folder-rules.md` has the rules. These items may change in any
 //! release.
 
 mod followed_file;

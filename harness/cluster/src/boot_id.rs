@@ -1,4 +1,7 @@
 //! Boot id of a node, and the record of what a machine refuses to renew at a reboot.
+//!
+//! The boot id is also the node's NIS domain name. That makes it a file of procfs, which libmdbx
+//! requires.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};

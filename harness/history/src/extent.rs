@@ -2,7 +2,6 @@
 //!
 //! Checkers stop at a counterexample. This module counts the operations that show the same symptom.
 //! Reports tell the result, and it decides whether a known finding covers the violation.
-//! docs/design/stories.md has the rules.
 
 mod answers;
 mod elements;

@@ -38,7 +38,7 @@ pub struct Property {
 }
 
 /// Violations that *last*: if a prefix of a record has one, the same checker finds a violation in
-/// the whole record. docs/design/online.md gives the reasons.
+/// the whole record. The rows of `PROPERTIES` give the reasons.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lasting {
     /// No violation is certain before the end.

@@ -9,6 +9,10 @@
 //! Agents on other machines start their nodes under the same init, without a hub. Its channel then
 //! passes through a *tunnel*.
 //!
+//! In `ps`, these are `tribunal-hub`, `tribunal-agent` and `tribunal-init`. `tribunal-node` waits
+//! for an init, and messages have its process id. `tribunal-boot` keeps the shared memory of a node
+//! with a disk until the next power cut.
+//!
 //! The runner uses this crate. Its items may change in any release.
 
 #![deny(unsafe_code)]

@@ -67,7 +67,7 @@ impl Refusal {
             (_, Errno::EAGAIN) => ("too many processes run", "raise `ulimit -u`"),
             (_, Errno::EMFILE) => ("too many files are open", "raise `ulimit -n`"),
             (_, errno) if !matches!(errno, Errno::EPERM | Errno::EACCES) => {
-                return (self.error.to_string(), "see `tribunal help namespaces`".into());
+                return (self.error.to_string(), "see `tribunal help troubleshooting`".into());
             }
             (Step::MountProc, _) => (
                 "parts of /proc are hidden, as in a container",
@@ -85,11 +85,11 @@ impl Refusal {
             _ if is("apparmor_restrict_unprivileged_userns", "1") => (
                 "AppArmor restricts user namespaces, as on Ubuntu since 24.04",
                 "run `sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0`, or install \
-                 the profile in `tribunal help namespaces`",
+                 the profile in `tribunal help troubleshooting`",
             ),
             _ => (
                 "a security module, a container or a chroot forbids it",
-                "see `tribunal help namespaces`",
+                "see `tribunal help troubleshooting`",
             ),
         };
         (cause.into(), remedy.into())
@@ -116,7 +116,7 @@ mod tests {
             (net, Errno::ENOSPC, apparmor, "user.max_net_namespaces="),
             (user, Errno::EPERM, ("userns_clone", "0\n"), "unprivileged_userns_clone=1"),
             (user, Errno::EPERM, ("status", "Seccomp:\t2\n"), "seccomp=unconfined"),
-            (user, Errno::EPERM, nothing, "see `tribunal help namespaces`"),
+            (user, Errno::EPERM, nothing, "see `tribunal help troubleshooting`"),
             (Step::MountProc, Errno::EPERM, apparmor, "systempaths=unconfined"),
             (Step::Device("veth"), Errno::EOPNOTSUPP, nothing, "modprobe veth"),
         ] {

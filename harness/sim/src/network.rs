@@ -1,4 +1,11 @@
 //! Messages in transit: delay, loss, cuts and delivery.
+//!
+//! A stream delivers in order. A lost packet delays it, and each further loss doubles that delay.
+//! The messages in transit of a node that ends are lost. A datagram travels alone, and can even
+//! reach a node that has restarted. Clients always use streams.
+//!
+//! Faults act where a message arrives. A cut holds messages, and its heal delivers them before any
+//! later one, or resets the connection.
 
 use bytes::Bytes;
 use tribunal_cluster::LinkState;

@@ -1,9 +1,19 @@
 //! Tracer that gives unmodified programs their own clocks, reports their `sync` calls to the file
-//! system, and holds their sends. `docs/design/clock-tracer.md` describes it for users.
+//! system, and holds their sends. `docs/clocks.md` describes it for users.
 //!
 //! The controller has a [`Control`] for each node. Each process of the node starts through
 //! [`launch`], which attaches a tracer and executes the program. They share one file and nothing
 //! else, so they may be in different namespaces or containers.
+//!
+//! Programs read the time through the vDSO. The tracer gives each new program a second one, the
+//! *stub*, which adds the node's clock error to the host's time. Reading the time therefore does
+//! not stop the program.
+//!
+//! A program computes a deadline from its false clock, but the kernel compares it with the true
+//! clock. So the tracer translates deadlines, and again when the clock changes during the wait. The
+//! wait then ends when the node's clock reaches the deadline, without `EINTR` or an early timeout.
+//! Relative timeouts pass by the monotonic clock, so a run with only faults of the wall clock
+//! leaves them alone.
 //!
 //! The clusters use this crate. Its items may change in any release.
 

@@ -1,7 +1,9 @@
 //! Machine code of native programs: their functions, and the callers on a stack.
-//! `docs/design/virtual-code.md` has the rules.
 //!
 //! The files come from users and may be damaged, so a table that makes no sense counts as missing.
+//! The instances of a generic function count as one, and an inlined copy is not seen, so shares of
+//! reached functions are lower bounds. `docs/design/virtual-world.md` says which functions are a
+//! program's own.
 
 mod binary;
 mod frames;

@@ -1,4 +1,4 @@
-//! Namespaces, files and names of a world. `docs/design/virtual-machines.md` describes them.
+//! Namespaces, files and names of a world. `docs/design/virtual-world.md` describes them.
 //!
 //! The *keeper* creates the namespaces, and forks the supervisor as the first process of the pid
 //! namespace. The keeper ends with its channel to the outside, the supervisor with the keeper, and

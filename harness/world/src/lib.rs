@@ -1,8 +1,16 @@
-//! Unmodified programs in virtual time. `docs/design/virtual-world.md` has the rules.
+//! Unmodified programs in virtual time. `docs/design/virtual-world.md` has the differences from
+//! Linux.
 //!
 //! A *world* is a tree of processes in namespaces of its own. Its *supervisor* traces them, lets
 //! one thread run at a time, and answers every system call whose result would depend on real time
 //! or on chance. The first process is the run's controller, which starts the nodes and the clients.
+//!
+//! The controller is the ordinary driver of live runs, so clients, steps and gates need no second
+//! implementation. Its calls take no virtual time, draw nothing from the scheduler's seed, and run
+//! before those of other threads. The verdict is computed outside.
+//!
+//! The crate `reverie-ptrace` is not used, because it needs the C library libunwind, and would
+//! replace only the small part that stops and resumes threads.
 //!
 //! The runner uses this crate. Its items may change in any release.
 

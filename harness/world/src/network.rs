@@ -1,7 +1,15 @@
 //! Model of TCP and UDP between the hosts of a world. It does no I/O, and follows Linux.
 //!
 //! Sockets exchange packets, so a fault of a link has the same consequences as between kernels.
-//! `docs/design/virtual-network.md` has the rules and the known differences.
+//! Data that is written at the start of a cut of 4 s is sent again after 0.2, 0.4, 0.8, 1.6 and 3.2
+//! s, and arrives only after 6.4 s. Within a host, a packet arrives during the call that sends it.
+//!
+//! Each directed link has its own random numbers, so its latencies do not depend on other links.
+//! Without faults it keeps the order of its packets.
+//!
+//! `docs/design/virtual-world.md` has the known differences from Linux. The programs in
+//! `harness/cli/tests/black_box/kernel_oracle` must print the same on the kernel and in a world;
+//! add a case there for each new call.
 
 mod addresses;
 mod delivery;

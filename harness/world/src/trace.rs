@@ -1,4 +1,7 @@
 //! Trace of a world's system calls, and its comparison with that of an earlier run.
+//!
+//! Rare sources of chance remain, such as `/proc/self/fdinfo`, so repetition is checked and never
+//! assumed. A second run compares its first calls one by one, and all calls through one digest.
 
 use std::fmt;
 use std::fs::File;

@@ -18,6 +18,16 @@
 //! | `bully-majority` | needs a majority, as long as it leads | only if clocks err or processes pause |
 //!
 //! Every node answers clients from its own state: the leader that it follows, and the epoch.
+//!
+//! A simulated network with `loss-ppm` has no bound on delays, so the first two forms may have two
+//! leaders on it. These values of `--nemesis` show the limits of each form; give `--strict-claim`
+//! to see it fail:
+//!
+//! | System | Passes | Fails |
+//! |---|---|---|
+//! | `bully` | `kill,power` | `partition` |
+//! | `bully-textbook` | `client-cut` | `kill:leader` |
+//! | `bully-majority` | `partition,kill` | `pause:leader` |
 
 mod bugs;
 mod claim;

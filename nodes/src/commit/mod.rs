@@ -11,6 +11,29 @@
 //! its incarnation. The first participant is the transaction's *home*: a slot on the coordinator's
 //! own shard, which has the client's session. In two-phase commit, the commit there is the
 //! decision. Shards that wait too long for an outcome find it themselves (`termination`).
+//!
+//! A transaction that meets a locked key fails instead of waiting. A key is *blocked* when a
+//! participant that stayed up has kept its lock for five timeouts without knowing the outcome.
+//! Two-phase commit is always atomic while disks keep what was synced, but blocks when a node or a
+//! link fails.
+//!
+//! ```text
+//! run="tribunal run --system two-phase-commit --cluster sim --runs 200"
+//! $run --nemesis partition,kill,power  # passes
+//! $run --nemesis kill --strict-claim  # fails
+//! ```
+//!
+//! In three-phase commit, the option `termination` selects who decides without the coordinator:
+//!
+//! | Value | Decision | Atomic under | Non-blocking under |
+//! |---|---|---|---|
+//! | `backup` | by the participants that answer in time | crashes | crashes |
+//! | `timeouts` | by each participant alone | faults of clients | faults of clients |
+//! | `quorum` | by a majority | all but the loss of disks | faults of clients |
+//!
+//! With `shards=raft`, `backup` promises no more than `timeouts`, because a group is silent during
+//! an election. `--workload list-append --nemesis partition` shows *half commits*, in which one
+//! participant commits a transaction that another aborts.
 
 mod batches;
 mod bugs;

@@ -4,6 +4,16 @@
 //! instances and their health. An instance fails its check if its node renews it no more, or, with
 //! active checks, if it does not answer the leader. Each node watches the catalog (`watch`) and
 //! sends the requests of its clients to the listed instances (`balancer`).
+//!
+//! A dead instance stays listed for at most the TTL and 500 ms. With a `heartbeat-ms` above 100,
+//! the bound is the TTL, three heartbeats and 200 ms. A new leader starts all timers again, so a
+//! failover may double this time. Under faults other than crashes it has no bound.
+//!
+//! ```text
+//! run="tribunal run --system discovery --cluster sim --runs 200"
+//! $run --nemesis partition,kill  # passes
+//! $run --nemesis kill:leader --strict-claim  # fails
+//! ```
 
 mod agent;
 mod balancer;

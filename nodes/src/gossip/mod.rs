@@ -6,6 +6,15 @@
 //!
 //! A node answers every client from its own `replica`, after its own disk has the change. In each
 //! period it pings one member (`swim`), and exchanges with it the updates that either lacks.
+//!
+//! The copies converge. But a wrong clock lets an earlier write win, and a node that loses its disk
+//! or leaves loses the updates that it had not yet sent.
+//!
+//! ```text
+//! run="tribunal run --system gossip --cluster sim --runs 200"
+//! $run --nemesis partition,kill,pause,packet  # passes
+//! $run --workload register --nemesis clock:jump --strict-claim  # fails
+//! ```
 
 mod bugs;
 mod core;

@@ -6,6 +6,16 @@
 //!
 //! Unlike in Chubby, a renewal is a log entry. That costs a write, and makes the service
 //! independent of the log's protocol ([`crate::service`]).
+//!
+//! A lock has one holder at a time while clocks are right. If the store checks the token of every
+//! access, no update is lost under any clock. The workload's clients sometimes sleep past their
+//! lease, so without tokens they lose updates even without a fault.
+//!
+//! ```text
+//! run="tribunal run --system lock-service --cluster sim --runs 200"
+//! $run --nemesis partition,kill,pause  # passes
+//! $run --nemesis none --option tokens=none --strict-claim  # fails
+//! ```
 
 mod agent;
 mod bugs;

@@ -16,6 +16,8 @@
 //!
 //! As in the project's Raft, a pre-vote prevents a node that was cut off from deposing a working
 //! leader, and a leader steps down if no majority answers.
+//!
+//! Its claim is that of Raft, and the same faults break it.
 
 mod acceptor;
 mod ballot;

@@ -1,4 +1,6 @@
 //! Several Raft groups on the same nodes, as in databases that partition their keys.
+//!
+//! Its claim is that of Raft, and the same faults break it.
 
 use tribunal_history::{BugInfo, CoverageMark};
 

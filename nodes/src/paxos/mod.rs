@@ -15,6 +15,14 @@
 //!
 //! Proposers whose ballots collide wait for a random time that grows with each attempt, so one of
 //! them eventually finishes alone.
+//!
+//! An acceptor that loses its disk forgets its vote, and can let a second value win.
+//!
+//! ```text
+//! run="tribunal run --system paxos --cluster sim --runs 200"
+//! $run --nemesis partition,kill,packet  # passes
+//! $run --nemesis partition,wipe --overlap --strict-claim  # fails
+//! ```
 
 mod acceptor;
 mod bugs;

@@ -20,6 +20,14 @@
 //! | `primary-backup-async` | the primary | the same |
 //! | `primary-backup-bully` | a majority | the highest running server (`election`) |
 //! | `primary-backup-elected` | a majority | the same, with the newest log (`take_over`) |
+//!
+//! The first form is linearizable while disks keep what was synced.
+//!
+//! ```text
+//! run="tribunal run --system primary-backup --cluster sim --runs 200"
+//! $run --nemesis isolate-leader,kill  # passes
+//! $run --nemesis partition,wipe --overlap --strict-claim  # fails
+//! ```
 
 mod bugs;
 mod core;

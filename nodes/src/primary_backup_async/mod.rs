@@ -2,6 +2,15 @@
 //! have it.
 //!
 //! A backup that replaces the primary may lack changes that clients know to be done.
+//!
+//! A simulated network with `loss-ppm`, `delay=tail` or `delay=uneven` can cause a failover without
+//! any fault.
+//!
+//! ```text
+//! run="tribunal run --system primary-backup-async --cluster sim --runs 200"
+//! $run --nemesis client-cut  # passes
+//! $run --nemesis isolate-leader --strict-claim  # fails
+//! ```
 
 use tribunal_history::{Claim, ClaimLevel, FaultFamily, FaultLimit, Promise};
 

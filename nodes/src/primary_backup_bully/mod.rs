@@ -4,6 +4,15 @@
 //! Acknowledged changes are on a majority, and are lost nevertheless: n3 leads and confirms a
 //! change that n1 has. n3 crashes. n2 wins against n1, leads without the change, and overwrites the
 //! log of n1. [`crate::primary_backup_elected`] is the safe form.
+//!
+//! A simulated network with `loss-ppm`, `delay=tail` or `delay=uneven` can cause a failover without
+//! any fault.
+//!
+//! ```text
+//! run="tribunal run --system primary-backup-bully --cluster sim --runs 200"
+//! $run --nemesis client-cut  # passes
+//! $run --nemesis isolate-leader --strict-claim  # fails
+//! ```
 
 use tribunal_history::{Claim, FaultFamily, Promise};
 

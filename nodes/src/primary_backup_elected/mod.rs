@@ -3,6 +3,12 @@
 //!
 //! Every majority has a server with each acknowledged change, so none is lost.
 //! [`crate::primary_backup_bully`] is the same without this step.
+//!
+//! ```text
+//! run="tribunal run --system primary-backup-elected --cluster sim --runs 200"
+//! $run --nemesis isolate-leader  # passes
+//! $run --nemesis isolate-leader --bug pb.no_newest_log  # fails
+//! ```
 
 use tribunal_history::Claim;
 

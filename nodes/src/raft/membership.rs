@@ -10,6 +10,9 @@
 //! voter, so that every majority before the change shares a node with every majority after it. With
 //! `joint` any number of voters changes at once; in between, decisions need a majority of the old
 //! and of the new voters.
+//!
+//! A leader changes the members only after it has committed an entry of its own term. Without this
+//! rule two leaders can lose a committed entry, which the bug `members.before_noop` shows.
 
 use tribunal_history::NodeId;
 

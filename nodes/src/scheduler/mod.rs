@@ -4,6 +4,16 @@
 //! node is a `worker`: it takes a task under a lease, renews the lease, and commits the output. If
 //! a lease ends, the task is run again; if a task is slow, an idle worker runs a *backup* of it. The
 //! state machine (`jobs`) accepts the first commit of each task.
+//!
+//! Under crashes, a dead worker loses its task within the lease and 500 ms, counted from its death
+//! or the last election. With a `heartbeat-ms` above 100, the bound is the lease, three heartbeats
+//! and 200 ms.
+//!
+//! ```text
+//! run="tribunal run --system scheduler --cluster sim --runs 200"
+//! $run --nemesis partition,kill,pause  # passes
+//! $run --bug task.commits_twice  # fails
+//! ```
 
 mod bugs;
 mod jobs;

@@ -3,6 +3,14 @@
 //! Each run has an authority of its own ([`Authority`]), whose key exists only in the memory of the
 //! harness. It issues a certificate to every node and client. The certificate names the [`Right`]
 //! of its owner, and the receiver of a request compares it with the operation.
+//!
+//! The keys of nodes and clients exist only in memory and in the environment of the nodes'
+//! processes, never in the store. Only the right *admin* opens the admin channel, which also needs
+//! the run's token, and only nodes may connect as peers.
+//!
+//! During a run, a client that may only read and one with a certificate of another authority ask
+//! every node for a session. If a node opens one, the run is *invalid*; if no node answers them, it
+//! is *unknown*.
 
 mod authority;
 mod identity;

@@ -3,6 +3,10 @@
 //! If the simulator tried the run without its faults, these results decide. Otherwise a fault
 //! matters if it was in force while the violation came about, for more than a moment. Those during
 //! the operations of the counterexample come first, and bystanders and mild ones last.
+//!
+//! A *bystander* erases nothing, touches no node of the counterexample, and ended before an
+//! operation that still fits the legal order. A *mild* fault is a slow disk, or a packet fault that
+//! cannot stall a link.
 
 use tribunal_history::anomalies::{LOST_ELEMENT, LOST_WRITE};
 use tribunal_history::extent::culprit;

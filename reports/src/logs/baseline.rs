@@ -1,4 +1,8 @@
 //! Choice of the runs with which a run's logs are compared.
+//!
+//! Passing runs with the same kinds of fault come first, so that the lines which every kill causes
+//! are no clues. Then come runs with further kinds, and last those that lack the fewest. Within a
+//! group, runs with the same set-up and a similar number of faults are preferred.
 
 use std::cmp::Reverse;
 

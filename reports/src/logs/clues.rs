@@ -1,4 +1,8 @@
 //! Ranks the kinds of line that set a run apart from passing runs, and a node from its peers.
+//!
+//! A kind weighs more if failing runs with the same anomaly differ likewise, or if its line
+//! complains. It weighs less if passing runs differ likewise, if it first appears after the
+//! violation, or if it is part of the same burst as a better clue. The weights only order the list.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,6 +2,9 @@
 //!
 //! The harness does not know what messages mean, so the result is a hint. A simulation makes
 //! experiments instead.
+//!
+//! The first choice is a lost message that contains a value which the counterexample wrote, and the
+//! second one that the writing node sent soon after. Messages to the accused node are preferred.
 
 use std::cmp::Reverse;
 

@@ -1,6 +1,10 @@
 //! A violation in at most four sentences of recorded facts: faults, roles, answers and extent.
 //!
-//! No sentence says that one event caused another. docs/design/stories.md has the rules.
+//! No sentence says that one event caused another. No part of a story changes a verdict.
+//!
+//! The story is that of the earliest violation that is no known finding. An invariant of our own
+//! nodes is told only if no client and no crash shows the bug. A sentence is left out if the record
+//! has nothing for it.
 
 mod extent_text;
 mod fault_text;

@@ -30,7 +30,8 @@ tribunal {command}
 
 Each history of `million` has a million operations, and every write has a unique value. That is the
 best case. The histories of `hard` are shorter, but repeat five values, so the checker must search.
-One thread judges each history once, in memory. [Benchmarks](design/benchmarks.md) describes the
+One thread judges each history once, in memory.
+[Evidence](design/evidence.md#other-checkers) describes the
 suites, and how to time another checker on them.
 
 {table("Suite | Decided | Fastest to slowest history | Most memory", rows)}
@@ -115,7 +116,7 @@ tribunal {record} \\
 tribunal {check}{" --peer COMMAND" if peer else ""}
 ```
 
-[Benchmarks](design/benchmarks.md#transactions) describes the histories and levels. `serial` is the
+[Evidence](design/evidence.md#transactions) describes the histories and levels. `serial` is the
 best case, because the order of its file fits. `run` is the history of etcd under faults, with
 {count:,} transactions.
 

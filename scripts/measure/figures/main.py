@@ -2,7 +2,7 @@
 """Measures one release build on an idle machine, and writes docs/figures.md.
 
 It takes about 20 minutes on two cores, and needs etcd, Redis, user namespaces and FUSE.
-A COMMAND names its program by an absolute path; see --peer in docs/design/benchmarks.md.
+A COMMAND names its program by an absolute path; see --peer in docs/design/evidence.md.
 """
 
 import argparse

@@ -1,4 +1,7 @@
 //! Offsets that consumers commit, and that the log lists as committed.
+//!
+//! Only the last list of a partition is judged, so a later commit hides a forgotten one. `broker`
+//! therefore replaces no commit that it has not seen in a list.
 
 use std::collections::{BTreeMap, BTreeSet};
 

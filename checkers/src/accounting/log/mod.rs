@@ -62,7 +62,7 @@ use crate::{Budget, Checker};
 ///
 /// A poll may be stale or short. So the verdict is unknown if only the last rule fails, for
 /// messages that no poll had to return. Separate code replays the log before the verdict is valid.
-/// `docs/design/log-rules.md` has the anomalies.
+/// `docs/checkers/log.md` has the anomalies.
 ///
 /// O(n log n) in messages sent and polled, with a search within the budget if sends without known
 /// offsets repeat a value; memory proportional to the messages. Source: Jepsen's `tests/kafka`.

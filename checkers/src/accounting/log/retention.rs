@@ -1,7 +1,8 @@
 //! Messages that retention has removed, as far as the polls say where their partitions now begin.
 //!
 //! The history does not show when they went. A poll of one partition says so itself. No consumer
-//! had to get them at any time.
+//! had to get them at any time. A poll from a position may have a hole below the beginning, because
+//! libraries fetch ahead.
 
 use super::steps::{Batch, Origin, Sent, Steps};
 

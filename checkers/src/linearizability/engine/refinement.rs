@@ -4,9 +4,14 @@
 //! *Counterexample-guided refinement* (Clarke, Grumberg, Jha, Lu, Veith 2000): a search that may
 //! use the crashed operations of a class any number of times has fewer configurations, because they
 //! do not contain the number used. If this search finds no order, there is none. If it finds an
-//! order that uses no class more often than it has members, that order is legal. Otherwise the
-//! overused classes are counted from then on, and the search starts again, at most once for each
-//! class.
+//! order that never uses more operations of a class than have begun, that order is legal. Otherwise
+//! the overused classes are counted from then on, and the search starts again, at most once for
+//! each class.
+//!
+//! To find the shortest prefix without a legal order, the search has a *goal*, at first the end of
+//! the history. Look-ahead (J7) considers only the items that end before the goal. If no
+//! configuration reaches the goal, the latest end that stopped one becomes the new goal, and the
+//! search starts again. This repeats until a configuration reaches the goal.
 
 use super::race::{Ended, Entrant, Race};
 use super::space::Space;

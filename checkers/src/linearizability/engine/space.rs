@@ -1,7 +1,81 @@
 //! The rules of the just-in-time search: which steps lead from a configuration to the next.
 //!
-//! Each rule (**J0** to **J7**) leaves out steps without losing a legal order.
-//! `docs/design/search.md` proves each of them under the same name.
+//! # Terms
+//!
+//! An *item* is an operation with an end. A *class* consists of crashed operations with equal
+//! inputs and equal known answers. An operation is *pure* if it changes no state. It is *blind* if
+//! it is legal in every state and always leaves the same state, as a write does. Any other
+//! operation is a *mutator*. The model gives these hints, and a wrong hint gives a wrong verdict.
+//! `checkers/tests/linearizability/hints.rs` compares the hints of every model with its `step`.
+//!
+//! A *configuration* consists of the events passed, a state, the open items placed, and the number
+//! of operations used of each class. A *step* places an item, uses a crashed operation, or passes
+//! an event. A *continuation* is a legal sequence of steps to the end of the history. A
+//! configuration is *good* if it has one, and its *distance* is the length of the shortest.
+//!
+//! A rule that leaves out steps is exact if every good configuration keeps a step to a good one at
+//! a smaller distance. A rule that leaves out configurations is exact if each good one has a
+//! substitute at the same or a smaller distance. The search then reaches the end if and only if a
+//! legal order exists. The proofs use only distances, so the rules can be combined.
+//!
+//! # Rules
+//!
+//! **J0, just in time** (Lowe 2017, §4). The search places operations only at the end of an item
+//! that is not placed yet, and only a sequence that ends with this item. *Proof.* In a legal order,
+//! delay each operation to the next such end at which it, or an operation after it, is needed. The
+//! order stays the same, and no operation moves past its end. ∎
+//!
+//! **J1, pure at once.** A pure item is placed as soon as it is legal. *Proof.* Move it to the
+//! front of a continuation. It is legal there and changes no state, and the rest is one step
+//! shorter. ∎
+//!
+//! **J2, absorption.** When a blind operation x is placed, every other open blind item that is not
+//! placed becomes *absorbed*. At its end, an absorbed item may be skipped as if it had been placed.
+//! Until then it may still be placed. *Proof.* The item may stand just before x: it is open then,
+//! it is legal in every state, and x leaves the same state after it. ∎ The order that the search
+//! returns puts it before the last blind operation that absorbed it.
+//!
+//! **J2a.** If no pure item was placed since the blind operation x, no other blind operation y is
+//! placed directly after x. *Proof.* Place y without x. It leaves the same state, and absorbs x if
+//! x is an item. So every continuation after x and y is also one after y alone, which takes a step
+//! less. ∎ This step also replaces the one that is left out in the configurations that this one
+//! dominates (J4).
+//!
+//! **J3, classes.** The operations of a class are used in the order of their beginnings, so the
+//! search only counts them. *Proof.* An order stays legal if two of them are exchanged so that the
+//! earlier one comes first. ∎ A crashed operation that does not change the current state is used
+//! only if it is blind, because it may then absorb items.
+//!
+//! **J3a.** A crashed operation c is not used if an open item x with the same input is legal and
+//! leaves the same state as c. *Proof.* In a continuation that begins with c, put x in its place.
+//! Put c where x was: c has no end to keep, and is legal wherever x is. If x was skipped or not
+//! reached, leave c out. The continuation is not longer. ∎ Equal inputs alone are not enough,
+//! because a crashed acquire of a fenced lock may have got a lower token than x.
+//!
+//! **J4, dominance.** A configuration B is left out if the search has one, A, that dominates it, as
+//! `antichain.rs` defines. *Proof.* A imitates B step by step. It can use every crashed operation
+//! that B uses, and place every item that B places, except that it skips a pure item which it has
+//! placed already. If B has placed a blind item and A has not, A has absorbed it and skips it at
+//! its end. If B places a blind item later, A places it then. ∎
+//!
+//! **J5, refinement.** Some classes are not counted at first. `refinement.rs` has the rule and its
+//! proof.
+//!
+//! **J6, equal items.** Of open items with equal input and answer, only the one that ends first is
+//! placed. For blind items, equal inputs are enough. *Proof.* If a continuation places one with a
+//! later end now, exchange the two. Both are open now, and the one with the later end can stand
+//! where the other stood. If the other was skipped or stayed open, so can this one. ∎
+//!
+//! **J7, look-ahead.** A configuration is left out if an open item is *doomed*: it is illegal and
+//! no operation is left for which `may_enable` holds, or `is_lost` holds and no operation is left
+//! for which `may_recover` holds. An operation is *left* if it is open and not placed, begins
+//! before the item ends, or crashed earlier. *Proof.* The item can become legal only if some
+//! operation leads from a state in which it is illegal, or lost, to one in which it is not. ∎ For
+//! example, a read of a text is lost while this text does not begin with the current one. Only a
+//! write can recover it.
+//!
+//! **J8, a stretch.** If the search is stuck, the operations near that point are searched alone.
+//! `nearby.rs` has the rule and its proof.
 
 use super::configuration::{Configuration, slots};
 use super::crash_counts::CrashCounts;

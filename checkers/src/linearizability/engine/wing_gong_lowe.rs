@@ -8,7 +8,7 @@
 //! number of operations open at a time.
 //!
 //! Three further rules make reads and crashed operations cheap. They lose no legal order; the
-//! proofs are in `docs/design/search.md`:
+//! proofs are those of J1, J3 and J4 in `space.rs`:
 //!
 //! - An operation that changes no state is placed as soon as it is legal, without trying
 //!   alternatives.

@@ -3,7 +3,11 @@
 //!
 //! The lemma compares the first end and the last beginning of each block. It takes O(n log n) time.
 //! It generalises the zones of Gibbons and Korach (1997, §4.2), whose blocks are one write and its
-//! reads. See `docs/design/blocks.md`.
+//! reads. The lemma and its proof are at `block_order`.
+//!
+//! The caller must ensure that the legal orders are exactly those that put the blocks one after
+//! another, in any order except that one block may have to be first. Within a block the groups have
+//! a fixed order, and within a group every order is legal.
 
 use crate::{Interval, Model};
 

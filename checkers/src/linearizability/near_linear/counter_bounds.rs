@@ -3,6 +3,9 @@
 //! A value is too low if it is below the sum of all increments that ended before the read began and
 //! all decrements that began before the read ended. Values that are too high are found in the same
 //! way, with the signs exchanged. These bounds are necessary for a legal order, not sufficient.
+//!
+//! With arbitrary additions the problem is hard, because a read that overlaps many of them needs a
+//! subset with a given sum. So if the bounds hold, the search decides.
 
 use crate::Interval;
 use crate::linearizability::algorithm::Attempt;
@@ -158,6 +161,13 @@ fn reduced_to_bound(read: &Operation, sign: i64) -> Option<Operation> {
 /// The conflict contains this read, and just enough of the additions that ended before it began. It
 /// may also contain an earlier read r; then the additions began after r ended. The algorithm
 /// chooses r, or no r, such that the fewest additions are needed. Takes O(n log n) time.
+///
+/// *Such a conflict exists.* Let t be the beginning of the read at which the sweep of
+/// `unit_counter` stopped. If the sweep has applied no addition that ends after t, its count is the
+/// number of additions that ended before t, and no r is needed. Otherwise let r be the last read at
+/// whose end it applied such an addition. Every open addition that ends before t was applied then
+/// too, and the count was the value of r. Since then the sweep has applied only additions that end
+/// before t, and they began after r had ended. ∎
 pub(super) fn too_low(operations: &[Operation], reader: usize, sign: i64) -> Attempt<Counter> {
     match fewest_additions(operations, reader, sign) {
         Some(conflict) => Attempt::Impossible(conflict),

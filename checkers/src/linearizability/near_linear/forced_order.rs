@@ -3,7 +3,12 @@
 //!
 //! In some models the answers determine this order: revisions of a register, offsets of a log,
 //! elements of a list, results of a fetch-and-add. Then linearizability is decided in linear time
-//! after sorting (Gibbons and Korach 1997, Theorem 4.13). See `docs/design/forced-order.md`.
+//! after sorting (Gibbons and Korach 1997, Theorem 4.13). The lemma and its proof are at
+//! `forced_order`. The caller must ensure that every order that keeps the groups is legal.
+//!
+//! A state that counts all earlier changes would not allow the few operations of a conflict alone.
+//! So the callers weaken their results, for example to "at revision 7, however many writes came
+//! before". `Model::is_reduction` checks that this is sound.
 
 use crate::{Interval, Model};
 

@@ -30,7 +30,12 @@ const NONE: u32 = u32::MAX;
 /// operation that must precede it. If an operation had ended before that moment, the constraints
 /// contain a cycle. ∎
 ///
-/// A crashed addition whose element was never seen is left out (see `docs/design/sets.md`).
+/// An element that no read shows is added after all reads. If its addition crashed and no operation
+/// found the element, the addition is left out.
+///
+/// A cycle needs at most two elements, because between an older and a newer one there is a read
+/// that shows only the older. So a conflict has at most five operations: the two ends of the cycle,
+/// the additions of the two elements, and this read.
 pub(crate) fn attempt<V: Data>(_: &Set<V>, operations: &[Operation<V>]) -> Attempt<Set<V>> {
     let elements = match Elements::of(operations) {
         Ok(elements) => elements,

@@ -1,7 +1,6 @@
 //! Judges lists that are read as a whole: the longest read determines the order of the appends.
 //!
-//! Every other read must be a prefix of the longest one. The forced-order lemma then decides. See
-//! `docs/design/forced-order.md`.
+//! Every other read must be a prefix of the longest one. The forced-order lemma then decides.
 
 use std::collections::{BTreeSet, HashMap};
 

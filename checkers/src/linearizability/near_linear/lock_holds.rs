@@ -33,14 +33,17 @@ const OPEN: u32 = u32::MAX;
 /// n) time.
 ///
 /// The order of a client's operations shows which acquire begins a hold and which release ends it.
-/// A legal order is a sequence of holds, so the block lemma decides (see
-/// `docs/design/blocks.md`). A hold without a release is a block that never ends.
+/// A legal order is a sequence of holds, so the block lemma decides (see `blocks.rs`). A hold
+/// without a release is a block that never ends.
 ///
 /// A crashed acquire is dropped: its client performs no further operation, so no release can
 /// follow, and without the acquire the lock is free more often. A crashed release counts like a
-/// completed one if its client holds the lock; otherwise it is dropped. If acquires were refused, a
-/// legal order of the holds does not decide the history, because each refusal needs a hold of
-/// another client at that moment.
+/// completed one if its client holds the lock; otherwise it is dropped. This loses no order: if the
+/// hold never ends in a legal order, ending it keeps the order legal.
+///
+/// A refused acquire changes no state, so a contradiction without the refusals is one of the
+/// history. But a legal order of the holds does not decide a history with refusals, because each
+/// refusal needs a hold of another client at that moment.
 pub(crate) fn attempt_mutex(lock: &Mutex, operations: &[Interval<Mutex>]) -> Attempt<Mutex> {
     let scan = match Scan::of(lock, operations) {
         Ok(scan) => scan,
@@ -69,8 +72,8 @@ pub(crate) fn attempt_mutex(lock: &Mutex, operations: &[Interval<Mutex>]) -> Att
 }
 
 /// Judges a fenced lock: the tokens determine the order of the holds, so the forced-order lemma
-/// decides (see `docs/design/forced-order.md`). Other rules are as in [`attempt_mutex`]. Takes
-/// O(n log n) time.
+/// decides (see `forced_order.rs`). Equal tokens contradict each other. Other rules are as in
+/// [`attempt_mutex`]. Takes O(n log n) time.
 pub(crate) fn attempt_fenced_lock(
     lock: &FencedLock,
     operations: &[Interval<FencedLock>],

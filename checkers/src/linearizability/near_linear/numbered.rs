@@ -2,7 +2,10 @@
 //!
 //! A log numbers its messages (offsets), a versioned register its writes (revisions). Each read
 //! comes after the changes that it shows and before the next change. The forced-order lemma then
-//! decides. See `docs/design/forced-order.md`.
+//! decides.
+//!
+//! If crashed operations explain some missing numbers but not all, a small conflict may not exist.
+//! The algorithm then leaves the history to the search.
 
 mod conflict;
 mod model;

@@ -4,8 +4,16 @@
 //! the value it found to the cluster of the value it wrote. Linked clusters form a *block*: in
 //! every legal order their operations are adjacent. The block that begins with the initial nil
 //! comes first. The lemma in [`super::blocks`] decides whether the blocks have an order. Crashed
-//! operations whose value was never seen are dropped; the others belong to their block. See
-//! `docs/design/blocks.md`.
+//! operations whose value was never seen are dropped; the others belong to their block.
+//!
+//! Besides the lemma, three cases exclude every order: a value was seen before any operation began
+//! to write it, two cas replaced the same value, or several cas replaced each other's values in a
+//! cycle. A refused cas counts as a read.
+//!
+//! A conflict has the two or four operations of the lemma and the writes of the values that they
+//! saw. If two operations of one block contradict each other, it also has the cas between them. All
+//! of these cas are open at one moment, so the numbers of clients and of crashed cas limit its
+//! size.
 
 mod clusters;
 mod conflict;

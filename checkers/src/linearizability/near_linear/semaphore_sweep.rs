@@ -2,7 +2,8 @@
 //!
 //! The algorithm goes through the history and applies each operation as late as possible. This
 //! greedy choice may miss a legal order if operations take several permits at once. So if it fails,
-//! only a contradiction between the numbers of permits proves that there is no legal order.
+//! only a contradiction between the numbers of permits proves that there is no legal order. With
+//! one permit at a time the search is rarely needed, but the sweep is not proved complete.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

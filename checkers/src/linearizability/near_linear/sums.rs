@@ -1,7 +1,10 @@
 //! Judges numbers with fetch-and-add: the numbers returned determine the order.
 //!
 //! The number only grows, so operations are ordered by the value they returned. The forced-order
-//! lemma then decides. See `docs/design/forced-order.md`.
+//! lemma then decides.
+//!
+//! If crashed operations add different amounts and must explain a difference, that is a subset-sum
+//! problem, and the algorithm does not apply.
 
 use super::forced_order::{Inversion, Ranked, forced_order};
 use crate::Interval;

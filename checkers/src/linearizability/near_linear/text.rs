@@ -6,7 +6,11 @@
 //! the order of the appends. A completed put or append whose token was never read is a block of its
 //! own, because it can always take effect just before the next put. Crashed ones whose token was
 //! never read are dropped. The lemma in [`super::blocks`] decides whether the blocks have an order.
-//! See `docs/design/blocks.md`.
+//!
+//! The algorithm applies if only non-empty text is written, no cas writes, and the end of each
+//! token can be recognised: every token is one character, or ends with a character that occurs
+//! nowhere else in it. Texts may be long, so a conflict keeps only some tokens of each.
+//! `models/cell/projection.rs` proves that this is sound.
 
 mod conflict;
 mod conflict_builder;

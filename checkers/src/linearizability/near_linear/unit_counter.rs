@@ -26,14 +26,21 @@ const NONE: u32 = u32::MAX;
 /// additions that have begun, the ones that end first are used first, and crashed ones last. A read
 /// of c takes effect when N is c.
 ///
-/// *Exact.* At every moment, N is the lowest number that any legal order can have reached. It grows
-/// only at the end of an addition, which must have taken effect by then, and at the end of a read
-/// of c, by which c additions must have taken effect. Using the additions that end first leaves the
-/// most choice for later: in a legal order, two additions can be exchanged so that the one that
-/// ends first comes first, because all additions are equal. So no order is legal if a read returned
+/// *Exact.* A read of c has a place if and only if at most c additions are placed at its beginning,
+/// and at least c at its end. Let L be any placement of the additions that keeps these lower
+/// bounds. The sweep keeps this invariant at every moment t: for each D ≥ t, it has applied no more
+/// additions that end after D than L has placed by t.
+///
+/// An addition that is applied at its own end does not affect the invariant. At the end of a read
+/// of c, let x be the last addition applied. If D is at or after the end of x, this step applied no
+/// addition that ends after D. For a smaller D, all m additions that have begun and end by D are
+/// applied, so c − m applied ones end later. L has placed at least c additions, of which at most m
+/// end by D. So the invariant holds.
+///
+/// The additions that end by t are placed in both. With D = t, the invariant shows that N is the
+/// lowest number that any legal order can have reached. So no order is legal if a read returned
 /// less than N at its beginning, or more than the number of additions that began before its end.
-/// The argument is the one for scheduling by earliest due date (Jackson 1955); see
-/// `docs/design/counter.md`. ∎
+/// Otherwise the sweep gives a legal order. ∎ The rule is *earliest due date first* (Jackson 1955).
 pub(crate) fn attempt(_: &Counter, operations: &[Interval<Counter>]) -> Attempt<Counter> {
     match step_of(operations) {
         Err(obstacle) => Attempt::Inapplicable(obstacle),

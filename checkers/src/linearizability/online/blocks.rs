@@ -14,8 +14,41 @@
 //! the history. An operation takes O(stored blocks) time.
 //!
 //! *Source*: Golab, Li, Shah 2011 (*Analyzing consistency properties for fun and profit*, §4) for
-//! reads and writes; the chains of cas operations are our own (`docs/design/blocks.md`). The
-//! proofs are in `docs/design/online.md`.
+//! reads and writes; the chains of cas operations are our own.
+//!
+//! # The alarm is exact
+//!
+//! The three conditions are those of `near_linear/register.rs` and its block lemma for the
+//! operations so far. It is also a violation to see a value that has no cluster and that no
+//! operation has begun to write. Such a value is from nowhere, or was forgotten.
+//!
+//! An operation enters its cluster when it ends. A write without a known end enters when its value
+//! is first seen, together with the cas before it in its chain, because it must have happened by
+//! then. Open operations constrain the order in no other way. Each condition is tested at every
+//! event that can make it true: f is set by the first end, and s grows only at an end. A cluster is
+//! *passed* at the first end of an operation on a later cluster of its block. ∎
+//!
+//! # Forgetting
+//!
+//! Let t be the beginning of the oldest open operation.
+//!
+//! *A block B is forgotten if another block U has f(U) < t and s(U) > f(B).* An operation on B that
+//! ends later began at t or later. It makes s(B) ≥ t > f(U), so B and U clash. Seeing a value of B
+//! again is therefore a violation, as the stream reports for a value without a cluster. B has no
+//! open write that has entered already: s(B) would include its beginning, which is t or later, so
+//! the clash would have been found. ∎
+//!
+//! *A cluster is forgotten if it was passed before t.* Every operation on it that ends later began
+//! after it was passed, which is a violation. A cas that finds its value later is the second to
+//! replace it. ∎
+//!
+//! The value of a crashed cas may first be seen after the value that it expects was forgotten. This
+//! is a violation too: the operation that sees it began at t or later, and joins the forgotten
+//! block or a second child of the forgotten cluster. So the stream remembers the writes of unknown
+//! outcome, but keeps no clusters for them.
+//!
+//! A value that is written again after its cluster was forgotten counts as a new value, because no
+//! operation can legally see the old one any more.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 

@@ -12,6 +12,11 @@
 //!   those that overlap the write and observe something;
 //! - the normal form, which is exact.
 //!
+//! A cut is monotone because a legal order, up to the last operation that had ended, is a legal
+//! order of the operations that remain. Those in it that end later count as crashed. A legal order
+//! also stays legal if an operation is weakened; a refused cas is then left out of it. The other
+//! reductions have their proofs at their functions.
+//!
 //! No reduction drops a single write, because a read may need it. Each candidate is judged again.
 
 mod candidate;

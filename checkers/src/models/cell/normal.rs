@@ -12,7 +12,8 @@
 //! - **N5** Keys are judged one by one, because linearizability is local (Herlihy and Wing 1990,
 //!   §3.1).
 //!
-//! Each function has its proof; `docs/design/deciding.md` has all of them.
+//! Each function has its proof. On a register with unique values other than nil, N2 to N4 leave no
+//! crashed operation without an end.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};

@@ -1,5 +1,5 @@
 //! Oracle for logs: it tries every set of committed operations, every offset for each of their
-//! messages and every order of commits against the definition in `docs/design/log-rules.md`.
+//! messages and every order of commits against the definition in `docs/checkers/log.md`.
 
 use tribunal_history::{EventKind, Verdict};
 

@@ -89,7 +89,7 @@ fn judge(subject: &Subject<'_>, compared: &Comparison) -> Exit {
 
 impl<'a> Contest<'a> {
     fn new(args: &'a BenchCheckArgs) -> Result<Contest<'a>, Failure> {
-        let bad = |what: String| Failure::new(Exit::Usage, what, "see `tribunal help benchmarks`");
+        let bad = |what: String| Failure::new(Exit::Usage, what, "see `tribunal help evidence`");
         let peer = args.peer.as_deref().map(PeerCommand::parse).transpose();
         let peer = peer.map_err(|reason| bad(format!("--peer: {reason}")))?;
         if args.suite == Suite::Transactions && peer.as_ref().is_some_and(|it| !it.takes_level()) {

@@ -46,7 +46,7 @@ pub(super) fn findings() -> (Vec<Finding>, String) {
     );
     let links = probed.ok().map(|it| {
         let lack = it.no_cuts.or(it.no_packets).or(it.no_breaks);
-        let lack = lack.map(|what| (what, "see `tribunal help namespaces`".into()));
+        let lack = lack.map(|what| (what, "see `tribunal help troubleshooting`".into()));
         finding("links in namespaces", "--cluster namespace skips these faults of links", lack)
     });
     let all = [namespaces].into_iter().chain(links).chain([tracer, fuse, worlds]);
@@ -56,7 +56,7 @@ pub(super) fn findings() -> (Vec<Finding>, String) {
 fn cause_and_remedy(error: ClusterError) -> (String, String) {
     match error {
         ClusterError::Environment { what, remedy } => (what, remedy),
-        other => (other.to_string(), "see `tribunal help namespaces`".into()),
+        other => (other.to_string(), "see `tribunal help troubleshooting`".into()),
     }
 }
 

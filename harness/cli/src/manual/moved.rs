@@ -1,11 +1,12 @@
 //! Topics and sections of earlier releases that are now elsewhere in the manual.
 
-use super::page::{anchor, topic_of};
+use super::page::{Page, anchor, topic_of};
 
 /// Lines with an old and a new place, each `TOPIC` or `TOPIC#SECTION`.
 const MOVED: &str = include_str!("moved.txt");
 
-/// Today's topic and section for those that the user has typed.
+/// Today's topic and section for those that the user has typed. A section of a moved topic that
+/// has no line of its own leads where the topic does.
 pub(super) fn follow<'a>(topic: &'a str, section: Option<&'a str>) -> (&'a str, Option<&'a str>) {
     let new_place = |wanted: &str| {
         let mut lines = MOVED.lines().filter_map(|line| line.split_once(' '));
@@ -13,15 +14,15 @@ pub(super) fn follow<'a>(topic: &'a str, section: Option<&'a str>) -> (&'a str, 
         lines.find(|(old, _)| *old == wanted || old.rsplit('/').next() == Some(wanted))
     };
     let name = topic_of(topic);
-    match section.and_then(|it| new_place(&format!("{name}#{}", anchor(it)))) {
-        Some((_, new)) => new.split_once('#').map_or((new, None), |(page, it)| (page, Some(it))),
-        None => (new_place(name).map_or(topic, |(_, new)| new), section),
-    }
+    let of_section = section.and_then(|it| new_place(&format!("{name}#{}", anchor(it))));
+    let Some((_, new)) = of_section.or_else(|| new_place(name)) else { return (topic, section) };
+    let (page, place) = new.split_once('#').map_or((new, None), |(page, it)| (page, Some(it)));
+    let is_kept = |name: &&str| Page::find(page).is_some_and(|it| it.has_section(name));
+    (page, section.filter(|it| of_section.is_none() && is_kept(it)).or(place))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::page::Page;
     use super::*;
 
     #[test]

@@ -55,6 +55,10 @@ impl Page {
         Ok(text)
     }
 
+    pub(super) fn has_section(&self, name: &str) -> bool {
+        self.section(&block::parse(self.text), name).is_ok()
+    }
+
     /// Blocks from the heading `name` to the next heading of the same or a higher level.
     fn section<'a>(&self, blocks: &'a [Block], name: &str) -> Result<&'a [Block], Failure> {
         let headings = blocks.iter().enumerate().filter_map(|(place, block)| match block {

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use super::sentence;
+use super::settings::is_only_flag;
+use super::{names, sentence};
 
 /// Definitions of a schema with their headings, in the order of the page.
 type Headings = &'static [(&'static str, &'static str)];
@@ -61,6 +62,11 @@ pub(super) fn page(schema: &Value, headings: Headings) -> String {
         text += &format!("\n## {heading}\n\n{}\n\n", description(part));
         text.extend(keys(part, headings).iter().map(|key| format!("- {key}\n")));
         text.extend(list(&part["oneOf"]).map(|form| variant(form, headings)));
+        let all = part["properties"].as_object().into_iter().flatten();
+        let flags = names(all.filter(|(name, key)| is_only_flag(name, key)).map(|it| it.0));
+        if !flags.is_empty() {
+            text += &format!("\nThese keys mean what their [flags](flags.md) do: {flags}.\n");
+        }
     }
     text
 }
@@ -73,10 +79,11 @@ fn description(schema: &Value) -> String {
     sentence(schema["description"].as_str().unwrap_or_else(|| panic!("add a comment to {schema}")))
 }
 
-/// Description of each key of a table, the required keys first.
+/// Description of each key of a table, the required keys first. Flags have their own page.
 fn keys(table: &Value, headings: Headings) -> Vec<String> {
     let is_required = |name: &str| list(&table["required"]).any(|it| it == name);
     let mut keys: Vec<_> = table["properties"].as_object().into_iter().flatten().collect();
+    keys.retain(|(name, key)| !is_only_flag(name, key));
     keys.sort_by_key(|(name, _)| (!is_required(name), *name));
     let describe = |(name, key): (&String, &Value)| {
         let note = match &key["default"] {

@@ -1,4 +1,4 @@
-//! Pages of exit codes, planted bugs, workloads and models.
+//! Pages of exit codes, workloads and models.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,7 @@ const fn explain(exit: Exit) -> (&'static str, &'static str) {
             "unknown",
             "The run proves nothing. A gate failed, a checker reached its limit, no operation \
              ended `ok`, or a part of the history is missing. Use the flag that the failed gate \
-             names. A violation that [may have another cause](violations.md) than the system \
+             names. A violation that [may have another cause](verdicts.md#doubts) than the system \
              also gives this code.",
         ),
         Exit::Harness => (
@@ -80,27 +80,6 @@ const fn explain(exit: Exit) -> (&'static str, &'static str) {
         ),
         _ => panic!("explain the new exit code here"),
     }
-}
-
-pub(super) fn bugs() -> String {
-    let all = SYSTEMS.iter().flat_map(|it| it.bugs().iter().map(|bug| (bug.name, (it.name, bug))));
-    let items = grouped(all).into_iter().map(|(name, places)| {
-        let (system, bug) = places[0];
-        let mut item = format!("- `{name}`: {}", sentence(bug.about));
-        if places.len() > 1 {
-            item += &format!(" In {}.", names(places.iter().map(|it| it.0)));
-            return ("several systems".to_owned(), item);
-        }
-        if !bug.options.is_empty() {
-            item += &format!(" Options that expose it: {}.", names(bug.options));
-        }
-        (format!("`{system}`"), item)
-    });
-    let mut text = String::new();
-    for (systems, items) in grouped(items) {
-        text += &format!("\n## Bugs of {systems}\n\n{}\n", items.join("\n"));
-    }
-    text
 }
 
 pub(super) fn workloads() -> String {

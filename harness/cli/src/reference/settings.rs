@@ -139,7 +139,16 @@ fn description(key: &Key) -> String {
         "option" => " Write it as `{ keys = 4 }`.",
         _ => "",
     };
-    sentence(&key.full_help().replace("; can be repeated", "")) + limits
+    help(key) + limits
+}
+
+fn help(key: &Key) -> String {
+    sentence(&key.full_help().replace("; can be repeated", ""))
+}
+
+/// Whether the schema of a key says no more than the help of the flag with its name.
+pub(super) fn is_only_flag(name: &str, schema: &Value) -> bool {
+    keys::named(name).is_ok_and(|key| key.name == name && schema["description"] == help(key))
 }
 
 /// Schema of one text of a key.

@@ -51,6 +51,7 @@ mod passwords;
 mod planted_bugs;
 #[path = "../prerequisites/mod.rs"]
 mod prerequisites;
+mod printed;
 mod project_file;
 mod prune;
 mod reboots;

@@ -17,7 +17,7 @@ use crate::support::{Tribunal, wait_until};
 const VALID: &str = "runs/2026-12-19T22-22-43Z-3";
 const INVALID: &str = "runs/2026-12-19T22-22-55Z-280";
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
-/// Limit that `docs/serve.md` states.
+/// Limit of the server.
 const CONNECTIONS_MAX: usize = 64;
 
 /// Process that is killed when the test ends.

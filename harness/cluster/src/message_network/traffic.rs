@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 
 use super::transfer::Transfer;
 
-/// Name of the file with the counts in the run's folder. See `docs/maelstrom-grades.md`.
+/// Name of the file with the counts in the run's folder. See `docs/maelstrom.md`.
 pub const TRAFFIC_FILE: &str = "traffic.json";
 
 /// Maximum number of names in one table, and of bytes in a name. Others are counted together.

@@ -1,4 +1,6 @@
 //! Decides whether a claim allows a violation.
+//!
+//! `docs/design/run-rules.md` states the rule for users, under *Expected violations*.
 
 use tribunal_history::{
     Claim, ClaimLevel, FaultFamily, FaultProfile, Finding, Nanos, Promise, Record, TestFile,

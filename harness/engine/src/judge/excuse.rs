@@ -1,4 +1,8 @@
 //! The rule for excuses: things that can cause a violation without a bug of the system.
+//!
+//! An excuse concerns one node or all, has a beginning and an end, and can cause certain classes of
+//! violation. It explains a violation only if all of these fit, so it never reaches back in time.
+//! `docs/design/run-rules.md` lists the excuses for users.
 
 use std::ops::RangeInclusive;
 

@@ -1,4 +1,7 @@
 //! Checks and load that a claim requires of a run.
+//!
+//! Each promise has its own checker. A checker is left out only if an earlier level implies its
+//! promise and allows nothing.
 
 mod prefix_judge;
 mod prefix_monitor;

@@ -1,4 +1,11 @@
 //! Judges the record of a long run in parts, and names the operations that no longer matter.
+//!
+//! A run on registers keeps a few operations of each key, the writes of unknown outcome that nobody
+//! has seen, and the newest part of the window. It drops nothing after a part that has a violation
+//! or stays undecided, so that the report can show everything around it.
+//!
+//! A read of a value whose write was dropped would look invented, although it is only stale. Such a
+//! key is therefore read from the file again before the run is judged.
 
 mod lists;
 mod steps;

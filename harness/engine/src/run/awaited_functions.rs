@@ -2,6 +2,16 @@
 //!
 //! The recovery and the final reads use only one function, so a system that refuses another one
 //! forever would pass them.
+//!
+//! The load therefore goes on until each kind of operation that has ever succeeded has done so
+//! since the last heal. The changes on one node and the sends to one partition are kinds of their
+//! own. The wait also ends in these cases:
+//!
+//! - The recovery limit passes while other operations succeed. The gate of the kind fails. The kind
+//!   counts as stuck only if chance cannot explain its failures.
+//! - Nothing succeeds, not even an added read. The recovery then waits for the system, and the kind
+//!   stays untested.
+//! - The load no longer draws the kind, which stays untested too.
 
 mod kind;
 

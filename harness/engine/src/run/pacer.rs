@@ -3,6 +3,20 @@
 //! The pacer changes the times of planned faults just before they are due, and the
 //! [`FaultTracker`](super::faults::FaultTracker) then executes them as usual. So the record has the
 //! schedule that really ran.
+//!
+//! A nemesis plans lengths that suit Tribunal's own nodes. A partition of three seconds tests
+//! little if the system needs ten to notice it, so the pacer changes the plan:
+//!
+//! - If the system reports roles, the first fault that can take the leader away is aimed at the
+//!   leader. So is the first partition, because a system may notice a kill at once and a cut never.
+//! - A fault that stops or cuts off a minority lasts until the other nodes lead and acknowledge
+//!   writes. After one wait in vain the run does not wait again, except once for a leader that has
+//!   never been replaced.
+//! - Once a failover is measured, most later faults get a drawn length: shorter than a heartbeat,
+//!   about one failover, or two to three.
+//! - The next fault waits until the system has recovered and served for a while.
+//!
+//! Every wait leaves room for one fault of each family that has had none.
 
 mod behind_proxies;
 mod more_evidence;

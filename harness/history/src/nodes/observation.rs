@@ -23,17 +23,17 @@ pub enum Action {
     /// An operation at the node ends, such as `write ok` or `read info timeout`. A client's error
     /// text is a further event, `error TEXT`.
     Answers,
-    /// The node sends a message, in the clusters `sim` and `process`. The text is its label, such
-    /// as `vote yes`, or Maelstrom's `type`. Over TCP it is `connection`, or `data` after 500 ms of
-    /// silence.
+    /// The node sends a message, in the clusters `sim`, `process` and `virtual`. The text is its
+    /// label, such as `vote yes`, or Maelstrom's `type`. Over TCP it is `connection`, or `data`
+    /// after 500 ms of silence.
     Sends,
     /// The node receives a message, in the simulator. The text is the message's label.
     Receives,
     /// The node has synced a file. The text is its path in the data directory, or empty in the
-    /// simulator. An unmodified program needs the cluster `namespace`, or `docker` with `--option
-    /// disk-faults=on`.
+    /// simulator. An unmodified program needs the cluster `namespace` or `virtual`, or `docker`
+    /// with `--option disk-faults=on`.
     Syncs,
-    /// An unmodified program renames a file, in the same live clusters as for `syncs`. The text is
+    /// An unmodified program renames a file, in the same clusters as for `syncs`. The text is
     /// the new path.
     Renames,
     /// A pod, or a live node that Tribunal started, prints a line on standard output or error.

@@ -4,6 +4,11 @@
 //! direct reader consumes nothing of it, and the general reader reads it. Both intern values in the
 //! same order. So the values that an abandoned attempt has interned are the first ones that the
 //! general reader interns, and all ids are the same as without the attempt.
+//!
+//! The general reader is several times slower. It gets the first entry, entries of the form
+//! `[process type f value]`, lines of logs, deeply nested lists, strings with line ends or rare
+//! escapes, EDN's comments, characters and metadata, and JSON's `NaN` and `Infinity`. The example
+//! `reading_speed` measures the reading of each layout.
 
 use super::ahead::Block;
 use super::assemble::Assembler;

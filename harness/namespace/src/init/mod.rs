@@ -58,7 +58,7 @@ fn start_init(channel: &OwnedFd) -> io::Result<()> {
     if !is_isolated && plan.boot.is_some() {
         return Err(io::Error::other(
             "its machine refuses the pid and mount namespaces that a disk needs; \
-             see `tribunal help disks`",
+             see `tribunal help troubleshooting`",
         ));
     }
     match &plan.boot {

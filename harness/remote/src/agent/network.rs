@@ -1,4 +1,11 @@
 //! Link faults on the agent's machine, and the checks that precede them.
+//!
+//! The agent adds the nftables tables `tribunal-PID` for cuts and `tribunal-PID-power` for power
+//! cuts, and devices with routes for packet faults. The kernel removes all of them when the agent
+//! ends, also after SIGKILL. No fault affects the control connection.
+//!
+//! A cut covers all addresses that the peer had at the set-up, and those of Services that lead to
+//! it alone. Addresses that several nodes have, such as that of Docker's bridge, are left out.
 
 use std::io::{self, Read, Write};
 use std::net::TcpListener;

@@ -1,5 +1,8 @@
 //! Experiments before the load: from which addresses a site sees its callers, and whether a cut
 //! stops a connection. They use the system's ports, because a firewall may admit no others.
+//!
+//! Behind NAT or a proxy, a connection does not arrive from an address of its sender, and cuts
+//! would miss it.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;

@@ -1,4 +1,8 @@
 //! Watches whether a site is still there.
+//!
+//! The loss of a site is a fault that the claim may not cover, so only a violation before its last
+//! answer counts. The end of a node is a crash only if its agent outlives it, because a shutdown
+//! ends both.
 
 use std::future::pending;
 use std::time::Duration;

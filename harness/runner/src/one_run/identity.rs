@@ -1,7 +1,7 @@
 //! The rule for whether two violations are the same failure.
 //!
 //! Known findings, hunts, shrinking, regression tests, replays and archives all ask this module.
-//! `run::violations` gives each violation its [`Signature`]. docs/design/known-rules.md states the
+//! `run::violations` gives each violation its [`Signature`]. `docs/known-findings.md` states the
 //! rule for users.
 
 pub(crate) mod pattern;

@@ -1,5 +1,5 @@
 //! Clients in any language: a program that gets operations as lines of JSON on standard input and
-//! answers on standard output. docs/clients.md describes the messages.
+//! answers on standard output. `docs/reference/protocols.md` describes the messages.
 
 mod callers;
 mod child;

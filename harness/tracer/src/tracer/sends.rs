@@ -1,4 +1,8 @@
 //! Recognition of sends on TCP and UDP sockets.
+//!
+//! While the tracer waits for the send of `crash-at-send`, every call of the node is slower. When
+//! that wait begins, a blocked call restarts its timeout, and a large blocked transfer may return a
+//! partial count.
 
 use std::ffi::CString;
 use std::io::ErrorKind;

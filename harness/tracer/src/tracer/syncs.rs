@@ -1,5 +1,8 @@
 //! Reports to the file system about the calls that the kernel does not pass to it, or only in part.
 //! A thread of its own makes them, because the file system may hold one while the node goes on.
+//!
+//! An `msync` syncs whole files if it spans several mappings, or if its process is not dumpable. A
+//! `syncfs` of another file system also syncs the data directory, which could lie on the same disk.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};

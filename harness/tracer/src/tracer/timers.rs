@@ -1,4 +1,9 @@
 //! Timerfds, and POSIX timers with absolute deadlines.
+//!
+//! A timerfd follows changes of the clock only while the process that armed it keeps that
+//! descriptor. It cannot follow with unread ticks, with `TFD_TIMER_CANCEL_ON_SET`, if it is
+//! periodic under a strobe, or without `pidfd_getfd`, as in Docker. Skipped ticks need
+//! `CONFIG_CHECKPOINT_RESTORE`.
 
 use std::io::ErrorKind;
 use std::os::fd::OwnedFd;

@@ -1,4 +1,15 @@
 //! Branches: moments from which the world draws from another seed.
+//!
+//! There are no snapshots, so each run repeats its beginning. Two plans that agree up to a time
+//! must therefore give the same calls up to that time, whatever faults, branches and holds follow.
+//! Disks and clocks exist from the start, so a stored plan lists them under `equipment`, and keeps
+//! them when their faults are removed. The controller's timers end at whole milliseconds, so that
+//! an extra wake-up moves none of them.
+//!
+//! A branch draws again the costs of calls, the order of threads, latencies, the fates of packets,
+//! the random bytes of every process, and what a power cut loses. It keeps delays that have begun,
+//! packets under way, the seeds of the load and of targets, ports and boot ids. Its time enters its
+//! seed, so equal seeds never give a program the same bytes twice.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Namespaces, clock faults and disks of the nodes. `docs/design/virtual-machines.md` has the rules.
+//! Namespaces, clock faults and disks of the nodes.
 //!
 //! Each node has the `LocalMachine` of a live run, which follows virtual time here. The supervisor
 //! takes the place of its tracer.

@@ -1,5 +1,5 @@
 //! Names of files and sockets that more than one host, or more than one world, can reach.
-//! `docs/design/virtual-machines.md` has the rules.
+//! `docs/design/virtual-world.md` has the rules.
 
 mod abstract_sockets;
 mod expiry;

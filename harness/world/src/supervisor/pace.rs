@@ -1,5 +1,13 @@
 //! Speed of a thread. One that works gets that of a real machine. One that polls rests, or a world
 //! would need many real seconds for each virtual one. Such rests are recorded.
+//!
+//! A call *achieves* something if it moves bytes, wakes a thread, creates a process, changes a
+//! file, or names a path that the thread has not named recently. It is *fruitless* if it asks for
+//! events, data or children and achieves nothing. Other calls, such as readings of a clock, are
+//! neither.
+//!
+//! The world cannot know whether a polling thread has work between its calls, so dense rests count
+//! as a pause when the run is judged.
 
 use std::collections::BTreeMap;
 use std::os::unix::ffi::OsStrExt;

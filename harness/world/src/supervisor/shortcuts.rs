@@ -1,9 +1,19 @@
-//! Shortcuts: calls that a thread makes without a stop. `docs/design/virtual-shortcuts.md` has the
-//! rules.
+//! Shortcuts: calls that a thread makes without a stop, which would cost two switches between
+//! processes.
 //!
 //! Nothing else happens while a thread runs, so the answers to some calls are known before it makes
 //! them. The supervisor `offers` these in shared memory. `patches` lead a program's calls to code
 //! that takes an offer and logs the call. At the next stop, the ordinary handlers repeat the log.
+//! The calls then enter the trace, and their time passes. If a handler gives another result than
+//! the thread has got, the world fails with a harness error.
+//!
+//! No call is offered after which a crash point, a hold or an observed event could follow. Offers
+//! end with the turn, whose length the seed has drawn before. All calls between two stops have the
+//! time of the first.
+//!
+//! Notifications of seccomp cost about half as much as a stop, but a notified thread cannot execute
+//! calls for the supervisor, and their fast form needs Linux 6.6. A handler of SIGSYS would need no
+//! patches, but under `ptrace` each signal is a stop.
 
 pub(crate) mod layout;
 mod offers;

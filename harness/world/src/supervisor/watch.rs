@@ -1,7 +1,7 @@
-//! Carries out [`Looking`]. `docs/design/virtual-looks.md` has the rules.
+//! Carries out `Looking`: a repetition whose supervisor also records.
 //!
 //! Until the world stops for good, nothing here may take virtual time, draw from a seed, start a
-//! thread or touch a node's disk.
+//! thread or touch a node's disk. The controller does not know of the recording.
 
 mod arguments;
 mod listing;

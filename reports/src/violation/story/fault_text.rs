@@ -1,4 +1,8 @@
 //! The sentence about the faults before a violation.
+//!
+//! Kills, power cuts and losses on disk erase state, which shows only later. Unless a simulation
+//! decides, one of them is therefore told in any case, and the earlier ones are named as possible
+//! causes.
 
 use tribunal_history::{FaultFamily, FaultKind, NodeId};
 

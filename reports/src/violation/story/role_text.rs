@@ -1,4 +1,8 @@
 //! The sentence about roles. Reports of roles arrive late, so it says only what nodes reported.
+//!
+//! Two leaders are no violation by themselves. They are told if an answer of the story fell into
+//! their overlap, or if a long overlap reached into the counterexample. Only a simulation sees
+//! every change of a role, so only its story says that both nodes led.
 
 use tribunal_history::{
     Leadership, Nanos, NodeEvent, NodeId, NodeState, Note, Record, Role, leaderships,

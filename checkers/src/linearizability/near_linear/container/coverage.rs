@@ -1,11 +1,48 @@
 //! Judges priority queues and bags of unique elements: does each answer have a slot in which no
 //! higher element was certainly present?
 //!
-//! The algorithm goes through the elements from the highest to the lowest. Each answer with an
-//! element needs a slot that no higher element covers (see [`super::cover`]). Then the slots that
-//! the element itself covers are closed to lower elements. Answers that found the container empty
-//! come last. In a bag, no element is higher than another. The proof that these slots give a legal
-//! order is in `docs/design/priority-queue.md`.
+//! `container.rs` defines the terms. A slot is *free for v* if no higher element covers it. In a
+//! bag, no element is higher than another. The window of a peek of v is limited to the slots from
+//! `put_first(v)` to the end of the take. The window of the take begins at `until(v)`.
+//!
+//! **Theorem.** A plain history is linearizable if and only if every answer with an element has a
+//! slot in its window that is free for this element, and every empty answer has a slot that no
+//! element covers.
+//!
+//! This is the theorem of Lee and Mathur (2025) with peeks. The construction of the order is our
+//! own.
+//!
+//! *Necessary.* In every legal order, an element is present in the slots that it covers. An answer
+//! with a lower element is wrong there, and so is an empty answer.
+//!
+//! *Sufficient.* For each element v, from the highest down, place
+//!
+//! - the put in the slot e: the least of `put_last(v)` and of the last free slots of the answers
+//!   with v;
+//! - each peek in the first free slot of its window from e on;
+//! - the take in the slot d: the first free slot that is at least `until(v)` and e.
+//!
+//! These slots exist within the windows, because e is at most the last free slot of each answer.
+//! The peeks lie from e to d. Every slot g strictly between e and d is covered by v or by a higher
+//! element:
+//!
+//! - If `put_last(v) < g < until(v)`, then v covers g.
+//! - If `g ≤ put_last(v)`, then e is the last free slot of an answer that ends at `put_last(v)` or
+//!   later, so g is not free.
+//! - If `g ≥ until(v)`, then g is not free, because d is the first free slot from there on.
+//!
+//! So no higher element stays across the slot of an answer with v, and no element stays across that
+//! of an empty answer. Each slot has four stages:
+//!
+//! 1. Elements from earlier slots are peeked and taken, the highest first.
+//! 2. The empty answers follow.
+//! 3. Elements that come and leave in this slot are put, peeked and taken, one element after
+//!    another.
+//! 4. Elements that come and stay are put and peeked, the lowest first.
+//!
+//! Every answer with v is correct. Higher elements from earlier slots have left before it, at the
+//! latest in stage 1 of its slot. Of the elements that come in this slot, none is present in stage
+//! 1, only v in stage 3, and no higher one in stage 4. In stage 2 the container is empty. ∎
 
 use super::cover::{Cover, covered};
 use super::crashed_takes::judge_with_crashed_takes;

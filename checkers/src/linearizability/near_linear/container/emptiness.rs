@@ -3,8 +3,8 @@
 //! An element is *loose* if no completed take removed it; a crashed take may have removed it. The
 //! container can be empty in a slot if no other element covers the slot, and if at most as many
 //! loose elements were put before the slot as crashed takes had begun. The set of these loose
-//! elements only grows with time, so each answer can choose its slot independently. The proof is in
-//! `docs/design/queues.md`.
+//! elements only grows with time, so two answers together need no more takes than the later one
+//! alone. Each answer can therefore choose its slot independently.
 
 use super::cover::{Cover, covered};
 use super::crashed_takes::{CrashedTakes, Due};

@@ -1,13 +1,62 @@
 //! Judges FIFO queues of unique elements: do two relations between elements have a cycle?
 //!
-//! Element x must come before y if x was put before y, or if an answer with x ended before an
-//! answer with y began (an answer shows the element at the head). If these relations together have
-//! no cycle, and each answer that found the queue empty has a slot in which no element was
-//! certainly present, then the history is linearizable, and the algorithm returns an order. If
-//! there is a cycle, then there is one of at most three elements.
+//! `container.rs` defines the terms. For different elements x and y, let
 //!
-//! Without peeks, this is the theorem of Henzinger, Sezgin and Vafeiadis (CONCUR 2013). The proof
-//! for peeks is our own, in `docs/design/queues.md`.
+//! - x →ₚ y if `put_last(x) < put_first(y)`: x was put before y;
+//! - x →ₛ y if `seen_by(x) < until(y)`: an answer with x ended before an answer with y began, or y
+//!   was never taken.
+//!
+//! **Theorem.** A plain history is linearizable if and only if the two relations together have no
+//! cycle, and every empty answer has a slot that no element covers.
+//!
+//! Without peeks, this is the theorem of Henzinger, Sezgin and Vafeiadis (2013). The proof for
+//! peeks is our own.
+//!
+//! *Necessary.* In a legal order, the elements stand in the queue in the order of their puts. This
+//! order keeps both relations: x is in front of y if it is put before y, or seen at the head before
+//! y is seen, or seen while y stays forever. An empty answer is wrong in a covered slot.
+//!
+//! *Sufficient.* Choose an uncovered slot for each empty answer, and call these slots t₁, t₂, … in
+//! ascending order. An element x is in *block* k if k of them are below `until(x)`. No relation
+//! leads from an element x to an element y of an earlier block. Otherwise `until(y) ≤ t < until(x)`
+//! for a chosen slot t, and x would cover t:
+//!
+//! - x →ₚ y gives `put_last(x) < put_first(y) ≤ until(y) ≤ t`;
+//! - x →ₛ y gives `put_last(x) ≤ seen_by(x) < until(y) ≤ t`.
+//!
+//! So the elements have an order σ that keeps both relations, and in which block follows block. Go
+//! through σ, and place for each element x
+//!
+//! - its put in the slot e(x): the greatest of `put_first(u)` for all u up to x, and of the chosen
+//!   slots before the block of x;
+//! - its answers, in the order of their beginnings and with the take last. Each gets the greatest
+//!   of e(x), the slots of the answers before it, and its own first slot, which for the take is
+//!   `until(x)`.
+//!
+//! These places are within the windows. We have `e(x) ≤ put_last(x)` for two reasons. No u before x
+//! has `put_last(x) < put_first(u)`, because then x →ₚ u. A chosen slot t before the block of x is
+//! at most `put_last(x)`, because `t < until(x)` and x does not cover t. The answers with an
+//! earlier element u are placed by `until(u)`, and `until(u) ≤ seen_by(x)`, because otherwise
+//! x →ₛ u. Also `e(x) ≤ seen_by(x)`. So no answer is placed after its end, and no answer of block k
+//! after tₖ₊₁.
+//!
+//! Within a slot, first come the puts and answers of a block, each put before the answers with its
+//! element. The empty answers follow, and then the operations of the next block. Puts and takes
+//! both follow σ, so every answer finds its element at the head. At each chosen slot, all elements
+//! of the earlier blocks are gone, and no other element has been put. ∎
+//!
+//! # Short cycles
+//!
+//! Without peeks, some cycle has two elements. With peeks, the only cycle may be x →ₛ y →ₛ z →ₚ x;
+//! `checkers/tests/containers/golden.rs` has an example.
+//!
+//! **Lemma.** If every remaining element has a predecessor, some cycle has two or three elements.
+//!
+//! *Proof.* Let A have the least `put_last`, and let B and B′ have the least and the second least
+//! `seen_by`. No element precedes A by →ₚ. Every element has the predecessor A by →ₚ, or B by →ₛ;
+//! for B itself, B′ takes the place of B. If A = B, then B′ →ₛ A, and A precedes B′. Otherwise
+//! B →ₛ A, and either A →ₚ B or B′ →ₛ B. In the last case, B′ = A, or B →ₛ B′, or the cycle is
+//! A →ₚ B′ →ₛ B →ₛ A. ∎
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -153,7 +202,8 @@ impl<'a> Sorter<'a> {
         }
     }
 
-    /// The elements in order. If several may come next, the one with the lowest `until` is chosen.
+    /// The elements in order. If several may come next, the one with the lowest `until` is chosen,
+    /// so that block follows block.
     fn sort(mut self) -> Result<Vec<u32>, Cycle> {
         let mut order = Vec::with_capacity(self.lifetimes.len());
         while order.len() < self.lifetimes.len() {
@@ -216,8 +266,8 @@ impl<'a> Sorter<'a> {
     }
 
     /// A cycle among the remaining elements, none of which may come next. It consists of the
-    /// element with the lowest `put_last` and the two with the lowest `seen_by`; the proof is in
-    /// `docs/design/queues.md`.
+    /// element with the lowest `put_last` and the two with the lowest `seen_by`; the documentation
+    /// of this module has the proof.
     fn cycle(&self) -> Cycle {
         let heads = [
             self.by_put_last.head(),

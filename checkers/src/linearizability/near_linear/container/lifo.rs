@@ -1,12 +1,63 @@
 //! Judges stacks of unique elements, with the permissive slots of Lee and Mathur (OOPSLA 2025).
 //!
-//! A slot is *permissive* if no element that is still unjudged was certainly present in it. Every
-//! push and pop that is open in a permissive slot may take effect there. An element is judged, and
-//! covers no slots any more, as soon as a slot was found for its push and its pop. This repeats
-//! until all elements are judged, or until no slot is permissive: then there is no legal order.
+//! Their stack has no peeks, and their proof constructs no order. The rule for peeks, the order and
+//! the proofs below are our own. `container.rs` defines the terms.
 //!
-//! Two parts are our own: a peek needs a slot in which only its own element was certainly present,
-//! and the algorithm also returns the order. The proofs are in `docs/design/stack.md`.
+//! In a legal order, each element *stays* from its push to its pop. An element that is never popped
+//! counts as popped in an additional slot after all others. Any two stays are nested or apart.
+//!
+//! Let R be the elements that are not *judged* yet, at first all. A slot is *permissive* if no
+//! element of R covers it. The algorithm repeats the first of these steps that is possible:
+//!
+//! 1. *Choose* a permissive slot. Every push, pop and peek whose window contains it has found a
+//!    slot.
+//! 2. *Judge* an element x whose operations have all found a slot, and remove it from R. It stays
+//!    from p to q: q is the first chosen slot from `until(x)` on, and p is the last chosen slot
+//!    that is at most `put_last(x)` and q.
+//! 3. A peek of x finds a slot of its window that no element of R except x covers.
+//!
+//! **Theorem.** A plain history is linearizable if and only if R becomes empty, and every empty
+//! answer has a slot that no element covers at first.
+//!
+//! **Lemma 1.** If R has a legal order and g is permissive, R has a legal order in which no element
+//! stays across g.
+//!
+//! *Proof.* An element x that stays across g does not cover g, so g is in the window of its push or
+//! of its pop. In the first case, move the push to the end of g; otherwise move the pop to the
+//! beginning of g. Keep the order of the pushes, and that of the pops. Each stay only gets shorter
+//! on one side, so the stays remain nested or apart. If the push passes a peek of x, that peek ends
+//! at g or later, because `put_last(x)` is at most its end. Put it directly after the push, where x
+//! is on top. The same holds for a peek that the pop passes. Other elements only lose elements
+//! above or below them. Stays never get longer, so doing this for one slot does not undo it for
+//! another. ∎
+//!
+//! **Lemma 2.** If x can be judged, R has a legal order if and only if R without x has one.
+//!
+//! *Proof.* Leaving an element out keeps an order legal. Conversely, let the others have a legal
+//! order. The chosen slots and those that the peeks of x have found are permissive for them. By
+//! Lemma 1, assume that none of the others stays across any of these slots. No chosen slot is
+//! strictly between p and q, because x would cover it. So every other stay is between p and q, or
+//! apart from them. Let x stay from p to q, below the elements in between. A peek whose slot is
+//! outside this range has p or q in its window too. Each peek finds x on top, because no other
+//! element stays across its slot. ∎
+//!
+//! **Lemma 3.** If R is not empty and has a legal order, some step is possible.
+//!
+//! *Proof.* Take the element x that is pushed first in that order. The stack is empty before its
+//! push and after its pop, so both slots are permissive. Where x is peeked, it is alone on the
+//! stack, so no other element covers that slot. So each operation of x has found a slot or can find
+//! one, and then x can be judged. ∎
+//!
+//! By Lemmas 2 and 3, the elements have a legal order if and only if R becomes empty. The slots
+//! that no element covers at first are chosen first, so no element stays across them, and the empty
+//! answers are legal there. ∎
+//!
+//! # The order
+//!
+//! All permissive slots are chosen before an element is judged. So its p and q are the same slot,
+//! or neighbours among the slots chosen by then, and an element that is judged later stays across
+//! none of these. The stays are therefore nested or apart. The constants `LEAVES`, `EMPTY`,
+//! `VISITS` and `COMES` give the order within a slot.
 
 use super::cover::{Cover, covered};
 use super::crashed_takes::judge_with_crashed_takes;

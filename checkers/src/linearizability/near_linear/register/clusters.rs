@@ -121,7 +121,7 @@ impl<'a> Clusters<'a> {
     }
 
     /// Whether the cluster's writer took effect for certain: it completed, or another operation
-    /// proves it. Other writers may be dropped (rule N3 in `docs/design/deciding.md`).
+    /// proves it. Other writers may be dropped (rule N3 in `models/cell/normal.rs`).
     pub(super) fn took_effect(&self, cluster: u32) -> bool {
         !self.is_pending(cluster) || self.proof[cluster as usize] != Proof::None
     }

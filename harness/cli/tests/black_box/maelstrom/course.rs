@@ -47,7 +47,7 @@ fn every_challenge_tells_solutions_from_mistakes() {
         attempt(challenge, "", "").exits(0);
         for (variant, words) in mistakes {
             // Races and stale reads are a matter of chance.
-            let more = if challenge == "4" { "--test-count 10" } else { "" };
+            let more = if challenge == "4" { "--test-count 10 -v" } else { "-v" };
             attempt(challenge, variant, more).exits(1).prints(words);
         }
     }

@@ -1,4 +1,4 @@
-//! Simulated objects for every model, judged by the program (`docs/design/trust.md`).
+//! Simulated objects for every model, judged by the program (`docs/design/evidence.md`).
 //!
 //! The objects and their defects follow the manual and the published definitions, and share no code
 //! with the checkers. `cases` lists what is simulated, and `examination` what must hold.

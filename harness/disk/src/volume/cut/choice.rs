@@ -1,4 +1,7 @@
 //! The choice of what survives a power cut.
+//!
+//! A cut that keeps a part draws candidates: all changes up to some point, a single change, all but
+//! one, or a random mix. It takes the kind of state that its node has had least often.
 
 use std::collections::BTreeMap;
 

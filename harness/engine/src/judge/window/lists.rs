@@ -1,8 +1,8 @@
 //! Transactions of `list-append` that a long run can drop.
 //!
 //! The final reads use every key again, and show the order of its last appends. So the parts prove
-//! a run valid only if they are judged with these reads. The proof is in `docs/design/online.md`,
-//! under *Transactions of a run*.
+//! a run valid only if they are judged with these reads. The proof is in
+//! `checkers/src/isolation/cut.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

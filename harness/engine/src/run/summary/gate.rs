@@ -26,7 +26,7 @@ pub(super) enum GateResult {
     Untested,
 }
 
-/// Guess about a system that waives a gate. `docs/design/guesses.md` lists the guesses.
+/// Guess about a system that waives a gate. `docs/design/run-rules.md` lists the guesses.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Waiver {
     /// The nodes never talk, so no fault of their links can have an effect.

@@ -1,4 +1,8 @@
 //! Cuts links with nftables rules. All rules are in one table, and one transaction replaces them.
+//!
+//! The rules are the receiver's. Tribunal's own nodes send only on connections that they have
+//! opened, so a cut between them covers only the port for peers. Other servers also answer on
+//! incoming connections, so their cuts cover all packets from one node to the other.
 
 mod rule;
 mod table;

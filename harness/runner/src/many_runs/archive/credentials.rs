@@ -2,6 +2,9 @@
 //!
 //! These rules narrow those of `passwords`, because the code of a test is full of keys and tokens,
 //! and a masked name would break it.
+//!
+//! In source code, only quoted values count. A name in capitals, such as `STRIPE_KEY`, counts with
+//! a secret's word anywhere in it if its value is long.
 
 use std::path::Path;
 

@@ -1,4 +1,7 @@
 //! Masked copies of the logs of a run, with the times of their lines.
+//!
+//! A value that only a log spells out is masked too, unless it is short, a plain word, a number or
+//! a path. The reason is lines such as `bad token: expired`.
 
 use std::collections::BTreeSet;
 use std::fs::File;

@@ -1,4 +1,6 @@
 //! Findings of a hunt: one for each failure, each with a regression test.
+//!
+//! An unconfirmed violation does not stop the search, and later hunts try it again.
 
 use std::path::Path;
 use std::time::Instant;

@@ -1,4 +1,8 @@
 //! Tries the findings of earlier hunts again, and decides which are gone.
+//!
+//! The rate of a finding counts the runs of the hunt up to it, and the fresh runs that end
+//! shrinking. If enough fresh runs fail, they alone give the rate, so shrinking saves many passes.
+//! Passes add up over hunts, but not over shards, and a violation in any shard resets them.
 
 use tribunal_history::Status;
 use tribunal_history::known::Sighting;

@@ -2,6 +2,17 @@
 //!
 //! A run is either new, or varies a kept run at the moment at which that reached something
 //! rare. The search sees only what any system shows, and never asks which bugs are planted.
+//!
+//! Each run takes its faults from one level of the claim, in sequences that wait for events of
+//! earlier runs. A run is kept if it is the first to reach something (`reach`). The cost of a run
+//! decides how the rest is done:
+//!
+//! - Simulations are cheap, so the search learns which settings reach rare things at a low cost
+//!   (`cores`, `yields`). It learns after each round, so more jobs than a round has runs do not
+//!   help.
+//! - Live runs are too few to learn from, so they cycle through fixed styles (`programs`).
+//! - Worlds repeat exactly, so a run can also branch from a kept one (`timing`), or crash a node at
+//!   a site that a kept run has passed (`sites`).
 
 mod advice;
 mod candidate;

@@ -1,4 +1,9 @@
 //! Decides whether the machine bears another run. It never ends one.
+//!
+//! A run starts if the processors have room, few other runs are starting, and memory and disk keep
+//! a reserve even if each new run takes twice the average. The machine is *crowded* if a sleeping
+//! thread wakes late. The limit then falls to three quarters of the current runs, and rises slowly
+//! while the machine is calm.
 
 use std::collections::VecDeque;
 use std::time::Duration;

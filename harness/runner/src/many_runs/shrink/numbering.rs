@@ -1,4 +1,7 @@
 //! Numbers of the faults that remain.
+//!
+//! A fault's number seeds its random choices, so the renumbered plan must be tested too. If it
+//! loses the failure, or no time is left for the test, the old numbers stay.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,14 @@
 //! Shrinks a simulation as an explicit plan, with all operations and the targets of all faults.
+//!
+//! The explicit plan gives the same history, node events and faults as the original run, except for
+//! a reply that a heal releases in the nanosecond in which the run ends. It has no recovery and no
+//! final reads; the relevant ones are among its operations. Another seed changes only its random
+//! delays. A violation of progress, or one that the explicit plan does not repeat, gets the steps
+//! of `schedule` instead.
+//!
+//! Delta debugging (Zeller and Hildebrandt, IEEE TSE 2002) removes groups of faults, operations and
+//! random delays. Single steps then simplify what remains. Each of these is also tried with other
+//! seeds, as many as fit into a budget of simulated events.
 
 mod ddmin;
 mod passes;

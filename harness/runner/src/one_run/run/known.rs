@@ -1,5 +1,19 @@
 //! Compares the violations of a run with the known findings. The run keeps its verdict; if all its
 //! violations are known, commands count the status that it has apart from them.
+//!
+//! If the system has an entry, a live run is made differently, so that the known bug hides no
+//! other:
+//!
+//! - The load does not end at the first violation.
+//! - With a known stale read, the load of servers leaves some writes as the last of their keys.
+//!   Only such a write proves a loss.
+//! - A run that has a known violation and does not recover is repeated with more time.
+//! - With a known crash, the run does not wait for crashed nodes. The others must recover, and
+//!   answer all final reads.
+//! - With a known missing recovery, the nodes that serve get more time for the final reads.
+//!
+//! A known missing recovery excuses the gates of the recovery, and a known crash excuses the
+//! restart that it ended. No other entry excuses a gate.
 
 mod add;
 mod comparison;

@@ -177,7 +177,7 @@ pub(super) static KEYS: [Key; 46] = [
     of_result("threshold", Kind::Thresholds, |it| Field::Texts(&mut it.threshold)).help(
         "Exit with 5 unless the run meets this limit, as 'p99 < 200ms'; can be repeated. \
          Figures: recovery, p50, p99, ok, availability, throughput; for a whole batch, \
-         unknown; more in `tribunal help maelstrom-grades`",
+         unknown; more in `tribunal help maelstrom grades`",
     ),
     of_result("fail-on", Kind::Names, |it| Field::FailOn(&mut it.fail_on))
         .help("Results that give a nonzero exit code: invalid, unknown, harness")

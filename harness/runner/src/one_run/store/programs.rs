@@ -1,4 +1,7 @@
 //! `programs.json`: versions and digests of the programs with which a live run failed.
+//!
+//! Only well-known programs are asked for `--version`, because another might start to serve
+//! instead.
 
 use std::collections::BTreeMap;
 use std::fs::File;

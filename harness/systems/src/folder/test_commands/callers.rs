@@ -2,6 +2,7 @@
 //!
 //! The function of an operation names the command, and its value is the command's seed. A command
 //! that reports a violation has got an answer, so its operation ends `ok`, as a wrong read does.
+//! One that is unavailable or killed ends `info`, because it may have done a part of its work.
 
 use std::net::SocketAddr;
 use std::sync::OnceLock;

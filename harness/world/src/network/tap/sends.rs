@@ -1,4 +1,8 @@
 //! The last sends between hosts in a span of time, with their outcomes.
+//!
+//! A send has arrived when the receiver can read its last byte. Otherwise it is held on a cut link,
+//! has lost its connection, or is under way. Of equal datagrams, the latest counts as the one that
+//! arrives.
 
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};

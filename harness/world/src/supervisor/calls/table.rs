@@ -1,4 +1,11 @@
 //! Treatment of every system call. One that is not listed fails with `ENOSYS`, and is a gap.
+//!
+//! Calls that neither wait nor depend on time are passed to the kernel. Emulated calls stop: the
+//! supervisor answers them, or lets the kernel execute them once they cannot wait. Hidden calls
+//! fail without a gap, because programs then use an older call. Refused calls fail and are a gap.
+//!
+//! The Linux Test Project can run in `tribunal inside`. Never run it as root outside a user
+//! namespace, because `leapsec01` sets the clock.
 
 use nix::errno::Errno::{self, EINVAL, ENOSYS, EPERM};
 

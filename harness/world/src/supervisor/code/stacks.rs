@@ -1,4 +1,7 @@
 //! Callers of syncs, renames and sends, and the functions in which a fault has crashed a node.
+//!
+//! All syncs of a program end in the same few functions. So the place of a crash is the innermost
+//! of those functions through which the fewest calls of the run came, with its caller.
 
 use std::collections::{BTreeMap, VecDeque};
 

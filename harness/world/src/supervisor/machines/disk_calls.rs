@@ -1,5 +1,9 @@
 //! Calls of a node whose disk is mounted. The disk answers the kernel at once, and the thread then
 //! waits here until its sync has taken effect, or its hold has ended.
+//!
+//! The seed decides whether a sync takes effect before or after its duration. In the first case it
+//! misses what other threads write meanwhile. In the second, a power cut in between finds the data
+//! unsynced.
 
 use std::collections::VecDeque;
 use std::fs;

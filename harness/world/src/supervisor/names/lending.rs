@@ -3,6 +3,9 @@
 //! Other clusters share these folders, so a test may rely on that. Only one thread runs, so a
 //! folder can move to each of its hosts for their turns. Of a file, each has a hard link, which is
 //! renewed before each use.
+//!
+//! A node whose first use overwrites, removes or binds another node's entry gets one of its own,
+//! unless the entry is an empty file, like most locks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -1,5 +1,13 @@
 //! Stop of a world for good. Its processes stay as they are, without a tracer, so that a debugger
 //! can attach. Its disks go on answering.
+//!
+//! A thread can have only one tracer. So the supervisor cancels the stopped calls, blocks all
+//! signals, stops each process with SIGSTOP, and detaches. No thread executes an instruction on the
+//! way. A process cannot be handed over while it waits in `vfork` or for a FIFO, or after its main
+//! thread has ended.
+//!
+//! At a stop in a call, a call that the supervisor carries out has taken effect, such as a send.
+//! One that it leaves to the kernel has not.
 
 use std::fs;
 use std::os::fd::AsRawFd;

@@ -1,6 +1,33 @@
 //! Deadlines by which crashed takes must have removed the loose elements of a queue.
 //!
 //! A *loose* element is one that no completed take removed.
+//!
+//! `fifo.rs` defines the relations →ₚ and →ₛ. Let C(d) be the number of crashed takes that have
+//! begun by slot d. Let the *limit* l(y) be the least `seen_by` of y and of the elements that come
+//! after y by these relations, in any number of steps.
+//!
+//! **Theorem.** A history of unique elements, of which no loose one was peeked and none has a
+//! contradiction of its own, is linearizable if and only if
+//!
+//! 1. the taken elements have no cycle;
+//! 2. every empty answer has a slot t that no taken element covers, and at most C(t) loose elements
+//!    x have `put_last(x) < t`;
+//! 3. for each taken element y, at most C(l(y)) loose elements x have x →ₚ y.
+//!
+//! *Necessary.* The loose elements of condition 2 are gone in slot t. Those of condition 3 are gone
+//! when y is seen, which is in slot l(y) or before. Each needs a crashed take of its own.
+//!
+//! *Sufficient.* Let a loose element x be due by the least l(y) with x →ₚ y, or by the slot of an
+//! empty answer after `put_last(x)` if that is earlier. Each condition concerns all loose elements
+//! that were put before some slot. So the elements due by d are those of a single condition, and
+//! there are at most C(d) of them. Each therefore gets a crashed take that has begun by its
+//! deadline D. Give this take a window from D on, without an end. The only new relations are y →ₛ x
+//! where `seen_by(y) < D`.
+//!
+//! A cycle would lead from such an x over old relations to an element y, and from there by a new
+//! one to an x′ with the deadline D′. Then `D ≤ l(y) ≤ seen_by(y) < D′`, so the deadlines would
+//! rise all around the cycle, which is impossible. The slots of the empty answers are not covered,
+//! so the theorem of `fifo.rs` gives the order. ∎
 
 use super::super::crashed_takes::{CrashedTakes, Due};
 use super::super::element_conflict::ElementConflict;
@@ -18,8 +45,8 @@ const PEEKED_LOOSE_MAX: usize = 64;
 /// n) time.
 ///
 /// A loose element must be gone before the queue shows an element behind it, and before an answer
-/// finds the queue empty. This is exact if no loose element was peeked (`docs/design/queues.md`).
-/// If some were peeked, one of these may stay at the head forever.
+/// finds the queue empty. This is exact if no loose element was peeked. If some were peeked, one of
+/// these may stay at the head forever.
 ///
 /// # Errors
 /// Returns a contradiction if too few crashed takes had begun in time, or `None` if the history

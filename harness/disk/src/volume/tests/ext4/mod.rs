@@ -2,6 +2,10 @@
 //!
 //! Both get the same random calls. On ext4, further calls play the kernel's own work: a sync of the
 //! root commits the journal, and `sync_file_range` writes one page back.
+//!
+//! The model must allow each state that ext4 leaves, and ext4 must reproduce each state that the
+//! model draws. Torn pages and the device's cache are not compared, because a loop device has
+//! neither.
 
 mod bench;
 mod sequences;

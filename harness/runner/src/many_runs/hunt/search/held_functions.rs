@@ -1,4 +1,8 @@
 //! Functions that the loads of a hunt have entered, at which its holds can therefore wait.
+//!
+//! A burst of requests without faults sorts them. Holds at a function that it never enters wait
+//! from the start of a load with faults. Those at a function of only one half of the burst wait for
+//! one of its first entries. Those at the other functions are spread over the load.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,13 @@
 //! Things that a run has reached. They leave out the names of nodes, times and absolute numbers, so
 //! that two runs which did the same reach the same.
+//!
+//! There are four sorts:
+//!
+//! - Events: a kind of message, mark, role, line, synced file, answer or result of an assertion.
+//! - Orders: two events of a node in a row.
+//! - States: the roles of two nodes that talk, whose term and log are ahead, and the kind of state
+//!   that a power cut left on a disk.
+//! - Faults at events: a family of faults, with the node's event before it or after its heal.
 
 use std::collections::BTreeSet;
 

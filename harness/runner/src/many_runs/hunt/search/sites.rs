@@ -2,6 +2,10 @@
 //!
 //! A few sites make nearly all of these events, so a crash at a random one repeats a known case.
 //! The hunt therefore lists the sites, and remembers for each a run that can be repeated up to it.
+//!
+//! In a native program, calls differ by their file and their callers. In other programs they differ
+//! by their file, the line before them, and their position after that line. No site gets a second
+//! crash before all have had one.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,13 @@
 //! Choice of the moments from which a run is continued. It depends only on earlier results.
+//!
+//! The search fits one rise of the share of failures to all results, by maximum likelihood. If a
+//! neighbour of that step may belong to the other side, it gets more runs. Otherwise two new
+//! moments cut the gap into thirds. The last quarter of the budget goes to the moments around the
+//! step.
+//!
+//! The jump is the closest pair of moments around the step whose Wilson intervals do not overlap,
+//! and whose shares differ by half of the rise. It spans every step that explains the results
+//! nearly as well as the best, so that a few lucky runs do not place it.
 
 use tribunal_history::Nanos;
 use tribunal_reports::inevitable::Moment;

@@ -3,6 +3,17 @@
 //! There are no rounds: each free place gets the most useful run, and each result is used at once.
 //! When a candidate is accepted, the runs of other steps go on. Those steps that fail too are then
 //! tried together, which removes several faults in the time of two runs.
+//!
+//! The search has three phases:
+//!
+//! 1. It tries guesses that keep only the faults nearest to the violation, until one fails. The
+//!    last guess is the unchanged plan.
+//! 2. It removes faults, the farthest first, and then idle time, clients and keys. A free place
+//!    goes to removals first, then to other steps, then to a second test of each remaining fault.
+//! 3. Fresh runs measure the rate. If none fails although the earlier rate made a failure almost
+//!    certain, the search returns to the previous plan.
+//!
+//! Few runs decide each step, so by bad luck a needless fault can stay, or the rate can fall.
 
 use tribunal_history::RunPlan;
 

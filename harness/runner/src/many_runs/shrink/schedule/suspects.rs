@@ -1,4 +1,8 @@
 //! Order in which faults are suspected. It only says what to try first; runs decide what stays.
+//!
+//! A fault is near if it is close in time to the violation or to any operation of the
+//! counterexample. So a fault during a lost write is near, even if the loss shows much later. A
+//! fault that spared the accused node counts as farther, and those after the violation come last.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

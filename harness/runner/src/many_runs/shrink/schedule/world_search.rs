@@ -2,6 +2,16 @@
 //!
 //! A run repeats, so one failing try accepts a step. Tries run side by side but count in the order
 //! of their starts, so the speed of a processor does not choose among them.
+//!
+//! Faults and holds are removed first, then clients, keys and lengths, and last the branches and
+//! the end of the load. Operations go only with time, clients and rate, never singly.
+//!
+//! The smallest plan may fail only with its seed, and its faults are only just long enough. After a
+//! change of the programs, the regression test therefore searches with the plan from the end of the
+//! removals, without branches and aimed at roles. If that seldom fails with new seeds, and no more
+//! often than the original, it takes the original. With fewer than three failures among the
+//! measuring runs, all tries count as passes too; the rate is then a guess, and may still be too
+//! high.
 
 use std::collections::VecDeque;
 

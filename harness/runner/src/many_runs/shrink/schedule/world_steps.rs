@@ -1,4 +1,7 @@
 //! Steps for a run in a virtual world, and the several tries of each.
+//!
+//! The first try of a step changes nothing else. Most further tries branch at the first change, and
+//! so keep the run before it. The others have a new seed, and aim their faults at roles.
 
 use tribunal_history::{FaultId, FaultSpec, Hold, MachinePart, Nanos, RunPlan, Seed};
 

@@ -1,4 +1,9 @@
 //! Finds all kinds of violation behind the known ones, and records which are new.
+//!
+//! If an entry covers a counterexample, the checker judges the record again as if the claim allowed
+//! that anomaly. The allowance begins when the entry's faults have begun, so the same anomaly
+//! before them is new. Each violation that this finds is compared in turn. A search that cannot be
+//! complete fails a gate, unless the entries have `may-hide-others`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,10 @@
 //! *Site runs*: a world repeats a run up to a site, the node crashes there, and the run goes on in
 //! a way that shows the damage.
+//!
+//! Another node leaves, so that the rest must rely on the one that crashed; or the final reads come
+//! before a client can overwrite the damage; or more commands follow, and then a restart of all
+//! nodes. At a sync, the kill may also come just before the call, with a power cut right after the
+//! next start. That takes what the node has read but never synced.
 
 use tribunal_history::{FaultFamily, FaultSpec, Nanos, NodeId, Place, Random, Targets};
 

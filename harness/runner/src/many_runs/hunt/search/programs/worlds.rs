@@ -2,6 +2,18 @@
 //!
 //! A world pays for each operation and each start of a program, but little for time. So its runs
 //! have the styles of live runs with far fewer operations, and the simulator's storms.
+//!
+//! Four further loads aim at what short random faults do not reach:
+//!
+//! - Maintenance crashes nodes inside the operator's commands. Like absences, it draws its options
+//!   near the low ends of their ranges.
+//! - Absences keep one node away until it needs a snapshot.
+//! - Lags delay the leader's messages more and more, while it stalls. They are left out if a
+//!   promise is about time, or the folder states a time for failovers.
+//! - Threads is a burst of requests without faults, which meets holds at functions.
+//!
+//! The first runs take the loads in turn. Later ones favour the settings that have reached rare
+//! things with few system calls.
 
 use tribunal_history::{MachinePart, Nanos, Random};
 

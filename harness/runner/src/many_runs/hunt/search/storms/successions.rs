@@ -2,6 +2,9 @@
 //!
 //! The simulator meets these by chance in its other storms. Worlds have far fewer elections, and no
 //! invariants: a last leader must serve for a while, so that clients see what the others left.
+//!
+//! This storm was designed with the planted bugs `vote.no_persist` and `commit.prior_term_by_count`
+//! in mind, so they are no blind test of it.
 
 use tribunal_history::{
     FaultFamily, FaultId, FaultSpec, LinkHeal, Nanos, PartitionShape, Place, PlannedKind, Targets,
