@@ -351,7 +351,10 @@ impl Notation for Set<ValueId> {
     }
 
     fn classify(&self, conflict: &[Interval<Self>], all: &[Interval<Self>]) -> Box<dyn Kind<Self>> {
-        Box::new(kinds::classify(conflict, all))
+        match kinds::OnlyRefusedAdds::of(conflict, all) {
+            Some(kind) => Box::new(kind),
+            None => Box::new(kinds::classify(conflict, all)),
+        }
     }
 }
 

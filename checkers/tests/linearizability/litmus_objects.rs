@@ -122,6 +122,16 @@ fn set_anomalies_have_their_classes() {
 }
 
 #[test]
+fn an_element_whose_add_answered_false_is_explained_with_that_add() {
+    let script = "1 add 5 ok false\n2 read ok [5]";
+    let concurrent = "2 read\n1 add 5 ok false\n2 ok [5]";
+    for script in [script, concurrent] {
+        let words = invalid("set-linearizable", script, "not linearizable").witness.unwrap().words;
+        assert!(words.iter().any(|line| line.contains("add 5 → false")), "{words:#?}");
+    }
+}
+
+#[test]
 fn a_finding_counts_the_crashed_operations() {
     let crashed_line = |script: &str| {
         let finding = invalid("set-linearizable", script, "lost element");

@@ -1,11 +1,12 @@
 //! Anomaly classes of conflicts on a set.
 
+use tribunal_history::ValueId;
 use tribunal_history::anomalies::{ELEMENT_FROM_NOWHERE, LOST_ELEMENT, REMOVED_ELEMENT};
 
 use super::{Set, SetInput, SetOutput, saw};
-use crate::Interval;
 use crate::models::Data;
-use crate::models::text::Class;
+use crate::models::text::{Class, show};
+use crate::{Interval, Kind, Notation, Speaker};
 
 /// Maximum size of a conflict that is classified.
 const CONFLICT_MAX: usize = 64;
@@ -57,6 +58,58 @@ pub(super) fn classify<V: Data>(conflict: &[Interval<Set<V>>], all: &[Interval<S
         }
     }
     found
+}
+
+/// One operation that found an element, all of whose adds answered that it was there already.
+///
+/// Such adds change nothing, so the conflict lacks them. Its reader would then blame the wrong
+/// answer.
+pub(super) struct OnlyRefusedAdds {
+    element: ValueId,
+    /// Index of the call of the first add.
+    add: usize,
+}
+
+impl OnlyRefusedAdds {
+    pub(super) fn of(
+        conflict: &[Interval<Set<ValueId>>],
+        all: &[Interval<Set<ValueId>>],
+    ) -> Option<OnlyRefusedAdds> {
+        let [observer] = conflict else { return None };
+        if classify(conflict, all).class != Class::PLAIN.class {
+            return None;
+        }
+        elements(conflict).into_iter().find_map(|&element| {
+            let adds = all
+                .iter()
+                .filter(|it| it.input == SetInput::Add(element) && it.begin < observer.end);
+            let add = adds.clone().next().filter(|it| it.call != observer.call)?.call;
+            let are_refused =
+                adds.into_iter().all(|it| it.output == Some(SetOutput::Answer(false)));
+            (are_refused && found_element(observer, &element) == Some(true))
+                .then_some(OnlyRefusedAdds { element, add })
+        })
+    }
+}
+
+impl Kind<Set<ValueId>> for OnlyRefusedAdds {
+    fn class(&self) -> &'static str {
+        Class::PLAIN.class
+    }
+
+    fn headline(&self) -> &'static str {
+        Class::PLAIN.headline
+    }
+
+    fn argument(&self, speaker: &Speaker<'_, Set<ValueId>>) -> Option<Vec<String>> {
+        let (name, element) = (speaker.name(0)?, show(self.element, speaker.values()));
+        let add = speaker.model().describe_op(&speaker.calls()[self.add], speaker.values());
+        Some(vec![
+            format!("{name} says that {element} is there;"),
+            format!("every add of {element} until then said that it was there already: “{add}”;"),
+            format!("so no operation put {element} into the set: a contradiction"),
+        ])
+    }
 }
 
 /// Whether the operation found the element in the set; `None` if its output does not show this.
