@@ -150,6 +150,13 @@ fn a_stored_plan_takes_only_its_own_folder_from_the_file() {
 }
 
 #[test]
+fn a_suggested_hunt_ignores_the_file_if_its_run_did() {
+    let project = Project::new(FILE);
+    project.call(&format!("{SHORT} --no-project")).exits(0).prints(" --no-project --budget");
+    assert!(!project.call(SHORT).exits(0).stdout.contains("--no-project"));
+}
+
+#[test]
 fn a_flag_names_another_file_or_none() {
     let project = Project::new(FILE);
     project.tribunal.file("other.toml", "[profile.default]\nnodes = 7");

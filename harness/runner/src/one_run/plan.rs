@@ -167,6 +167,7 @@ pub(crate) fn prepare_from(
         cluster,
         sites,
         context: context.clone(),
+        ignores_project: context.has_project && settings.origins.is_empty(),
         stop_on_violation,
         judges_prefixes: true,
         window: numbers::window(settings)?,

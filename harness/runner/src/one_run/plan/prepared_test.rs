@@ -37,6 +37,8 @@ pub struct PreparedTest {
     /// Machines of the cluster. `hosts` includes those of `--hosts-file`.
     pub(crate) sites: SiteSettings,
     pub(crate) context: Context,
+    /// Whether there is a project file, but no setting is from it.
+    pub(crate) ignores_project: bool,
     /// Changes that a live run may make to the plan.
     pub(crate) fitting: tribunal_engine::Fitting,
     /// Whether the load ends at the first violation.

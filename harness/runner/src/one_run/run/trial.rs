@@ -97,7 +97,9 @@ fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
         // A hunt would choose its own faults for servers that are in use.
         _ if is_running || !context.own.is_empty() => None,
         _ => hunt_flags(&prepared.settings, &prepared.plan).map(|flags| {
-            other(CommandKind::Hunt, format!("hunt{flags}{known} --budget 10m{store}"))
+            // A project file that this run has ignored may not suit its system.
+            let alone = if prepared.ignores_project { " --no-project" } else { "" };
+            other(CommandKind::Hunt, format!("hunt{flags}{known}{alone} --budget 10m{store}"))
         }),
     };
     let others = [Some(check), Some(command("show it as text", "show", "")), logs, further];

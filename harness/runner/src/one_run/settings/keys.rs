@@ -97,7 +97,8 @@ pub(super) static KEYS: [Key; 46] = [
     of_run("cluster", Kind::Name, |it| Field::Text(&mut it.cluster))
         .value_name("CLUSTER")
         .help("Cluster of the nodes: process, namespace, docker, ssh, kubernetes, sim or virtual")
-        .default("process"),
+        .default("process")
+        .default_note("or that of the folder"),
     of_run("nodes", Kind::Number, |it| Field::Count(&mut it.nodes))
         .help("Number of nodes")
         .default_note("5"),
