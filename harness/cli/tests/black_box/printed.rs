@@ -1,4 +1,4 @@
-//! The output and the screenshot that the manual shows, mostly of simulated runs, which repeat.
+//! The output and the pictures that the manual shows, of simulated runs and of stored live runs.
 //!
 //! A `text` block after the commands is their output. In an excerpt, `…` stands for any text or
 //! any lines. A block without such a line is the last command's whole output, and is generated.
@@ -8,13 +8,16 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use tribunal_engine::RunFolder;
+use tribunal_reports::{Style, brief_terminal, terminal};
+use tribunal_runner::unstable::told_record;
+
 use crate::support::{Ended, has_program, program};
 use crate::virtual_world::has_worlds;
 
 /// Environment variable with which the tests rewrite what is stale.
 const REWRITE: &str = "TRIBUNAL_WRITE_REFERENCE";
 const DEMO: &str = "tribunal demo --cluster sim";
-const SCREENSHOT: &str = "docs/images/demo-report.png";
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -93,6 +96,26 @@ fn slow_test_the_manual_shows_what_simulations_print() {
     assert!(stale.is_empty(), "{stale:?} show other output; run this test with {REWRITE}=1");
 }
 
+/// Fails unless the picture `docs/images/NAME.png` was taken of this source. With [`REWRITE`], it
+/// takes the picture of `page` instead. Browsers draw differently, so pixels are not compared.
+fn assert_picture(name: &str, source: &str, page: &Path, (width, height): (u32, u32)) {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    fs::write(folder.path().join("top"), source).expect("a writable folder");
+    let sum = Ended::of(Command::new("sha256sum").arg("top").current_dir(&folder)).exits(0).stdout;
+    let recorded = root().join(format!("fixtures/pictures/{name}.sha256"));
+    if fs::read_to_string(&recorded).is_ok_and(|it| it == sum) {
+        return;
+    }
+    let may_write = std::env::var_os(REWRITE).is_some();
+    assert!(may_write, "{name}.png is stale; install chromium, and set {REWRITE}=1");
+    let mut browser = Command::new("chromium");
+    browser.args(["--headless", "--no-sandbox", "--hide-scrollbars", "--virtual-time-budget=5000"]);
+    browser.arg(format!("--window-size={width},{height}"));
+    browser.arg(format!("--screenshot={}/docs/images/{name}.png", root().display()));
+    Ended::of(browser.arg(page)).exits(0);
+    fs::write(recorded, sum).expect("a writable file");
+}
+
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
 fn slow_test_the_screenshot_shows_the_page_of_the_demo() {
@@ -103,18 +126,60 @@ fn slow_test_the_screenshot_shows_the_page_of_the_demo() {
     let page = fs::read_to_string(&report).expect("a report");
     // The picture ends above the first folded part.
     let top = page.split_once("<style>").and_then(|it| it.1.split("<details").next()).unwrap();
-    let source = folder.path().join("top");
-    fs::write(&source, top.replace(run.file_name().unwrap().to_str().unwrap(), "")).unwrap();
-    let sum = Ended::of(Command::new("sha256sum").arg("top").current_dir(&folder)).exits(0).stdout;
-    let (picture, recorded) = (root().join(SCREENSHOT), root().join("fixtures/demo-report.sha256"));
-    if fs::read_to_string(&recorded).is_ok_and(|it| it == sum) {
-        return;
+    let source = top.replace(run.file_name().unwrap().to_str().unwrap(), "");
+    assert_picture("demo-report", &source, &report, (1100, 700));
+}
+
+/// A live run of the tutorial, without its logs.
+fn stored(name: &str) -> RunFolder {
+    let runs = root().join("fixtures/runs");
+    RunFolder::find(&runs, runs.join(name).to_str().expect("UTF-8")).expect("a run")
+}
+
+#[test]
+fn the_tutorial_shows_the_results_of_its_stored_runs() {
+    for (chapter, run, is_verbose) in
+        [("4-partition", "tutorial-valid", true), ("5-stale-read", "tutorial-stale-read", false)]
+    {
+        let folder = stored(run);
+        let (trial, (record, _)) = (folder.trial().unwrap(), folder.record().unwrap());
+        let render = if is_verbose { terminal } else { brief_terminal };
+        let result = render(&trial, &told_record(Some(&folder), &trial, &record), Style::PLAIN);
+        let page = fs::read_to_string(root().join(format!("docs/tutorial/{chapter}.md"))).unwrap();
+        let start = page.find(result.lines().next().expect("a title")).expect("the title");
+        let shown = page[start..].split("```").next().expect("a block");
+        assert!(is_excerpt_of(shown, &result), "{chapter} shows\n{shown}\nbut gets\n{result}");
     }
-    assert!(std::env::var_os(REWRITE).is_some(), "install chromium, and set {REWRITE}=1");
-    let mut browser = Command::new("chromium");
-    browser.args(["--headless", "--no-sandbox", "--hide-scrollbars", "--window-size=1100,700"]);
-    Ended::of(browser.arg(format!("--screenshot={}", picture.display())).arg(report)).exits(0);
-    fs::write(recorded, sum).expect("a writable file");
+}
+
+#[test]
+fn the_tutorial_shows_the_figures_of_its_stored_runs() {
+    for (name, run, section, height) in [
+        ("tutorial-timeline", "tutorial-valid", "when", 575),
+        ("tutorial-counterexample", "tutorial-stale-read", "counterexample-1", 275),
+    ] {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let page = folder.path().join("report.html");
+        let mut command = Command::new(program());
+        command.arg("report").arg(stored(run).path()).arg("--output").arg(&page);
+        Ended::of(command.current_dir(&folder)).exits(0);
+        let report = fs::read_to_string(&page).expect("a report");
+        let part = |start: &str, end| {
+            let rest = &report[report.find(start).expect(start)..];
+            rest.split_inclusive(end).next().expect("a part")
+        };
+        let source = [
+            part("<style>", "</style>"),
+            part(&format!("id=\"{section}\""), "</section>"),
+            part("</main>", "</body>"),
+        ];
+        // The page's policy would forbid this style.
+        let others =
+            format!("<style>header, nav, h2, main > :not(#{section}) {{ display: none }}</style>");
+        let alone = report.replacen("Content-Security-Policy", "", 1) + &others;
+        fs::write(&page, alone).expect("a writable file");
+        assert_picture(name, &source.concat(), &page, (1200, height));
+    }
 }
 
 #[test]
