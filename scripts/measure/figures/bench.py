@@ -30,11 +30,17 @@ class Call:
 
 
 @dataclass
-class Peers:
-    """Other checkers, as commands for `bench check --peer`."""
+class Peer:
+    """Another checker: its command for `bench check --peer`, and its version and settings."""
 
-    awdit: str | None
-    porcupine: str | None
+    command: str
+    setup: str
+
+
+@dataclass
+class Peers:
+    awdit: Peer | None
+    porcupine: Peer | None
     porcupine_files: list[Path]
 
 

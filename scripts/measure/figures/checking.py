@@ -4,7 +4,7 @@ import shlex
 import subprocess
 from typing import Any
 
-from bench import ROOT, VERDICTS, Bench, cost, span, table
+from bench import ROOT, VERDICTS, Bench, Peer, cost, span, table
 
 
 def write_history(bench: Bench, command: str) -> None:
@@ -31,8 +31,8 @@ tribunal {command}
 Each history of `million` has a million operations, and every write has a unique value. That is the
 best case. The histories of `hard` are shorter, but repeat five values, so the checker must search.
 One thread judges each history once, in memory.
-[Evidence](design/evidence.md#other-checkers) describes the
-suites, and how to time another checker on them.
+[Evidence](design/evidence.md#other-checkers) describes the suites, and how to time another
+checker on them.
 
 {table("Suite | Decided | Fastest to slowest history | Most memory", rows)}
 """
@@ -58,7 +58,7 @@ is wrong, and the time also includes making the counterexample.
 """
 
 
-def timed_table(header: str, rows: list[tuple[str, Any]], peer: str) -> str:
+def timed_table(header: str, rows: list[tuple[str, Any]], name: str, peer: Peer | None) -> str:
     """Table of the rows of `bench check`, each after its first cells."""
     lines = []
     for cells, row in rows:
@@ -73,9 +73,10 @@ def timed_table(header: str, rows: list[tuple[str, Any]], peer: str) -> str:
         lines.append(" | ".join(line))
     header += " | Verdict | Time | Processor | Memory"
     note = "Each figure is the median of five processes, and includes reading the file."
-    if any(row["peer"] for _, row in rows):
+    if peer:
         header += " | Ratio of time | Ratio of processor | Ratio of memory"
-        note += f"\nA ratio is {peer}'s figure on the same file, divided by Tribunal's."
+        note += f"\nA ratio is {name}'s figure on the same file, divided by Tribunal's."
+        note += f"\n{peer.setup}"
     return f"{note}\n\n{table(header, lines)}"
 
 
@@ -83,7 +84,7 @@ def porcupine(bench: Bench) -> str:
     if not bench.peers.porcupine:
         return ""
     files = bench.peers.porcupine_files
-    words = shlex.join([bench.peers.porcupine, *map(str, files)])
+    words = shlex.join([bench.peers.porcupine.command, *map(str, files)])
     found = bench.call(f"bench check --format json --model kv --peer {words}", (0, 2)).json()
     rows = [(f"`{file.stem}`", row) for file, row in zip(files, found, strict=True)]
     return f"""## Porcupine's histories
@@ -92,7 +93,7 @@ def porcupine(bench: Bench) -> str:
 tribunal bench check --model kv --peer COMMAND FILES
 ```
 
-{timed_table("History", rows, "Porcupine")}
+{timed_table("History", rows, "Porcupine", bench.peers.porcupine)}
 """
 
 
@@ -104,7 +105,7 @@ def transactions(bench: Bench) -> str:
     findings = bench.call(f"{record} {load} {common} --format json", (0, 2)).json()["findings"]
     count = next(it["cost"]["operations"] for it in findings if it["checker"] == "isolation")
     check = f"bench check --suite transactions --run latest {common}"
-    peer = f"--peer {shlex.quote(bench.peers.awdit)}" if bench.peers.awdit else ""
+    peer = f"--peer {shlex.quote(bench.peers.awdit.command)}" if bench.peers.awdit else ""
     found = bench.call(f"{check} {peer} --format json", (0, 2)).json()
     rows = [(f"`{it['file'].removesuffix('.txt')}` | {it['level']}", it) for it in found]
     return f"""## Transactions
@@ -120,5 +121,5 @@ tribunal {check}{" --peer COMMAND" if peer else ""}
 best case, because the order of its file fits. `run` is the history of etcd under faults, with
 {count:,} transactions.
 
-{timed_table("History | Level", rows, "AWDIT")}
+{timed_table("History | Level", rows, "AWDIT", bench.peers.awdit)}
 """

@@ -3,6 +3,7 @@
 
 It takes about 20 minutes on two cores, and needs etcd, Redis, user namespaces and FUSE.
 A COMMAND names its program by an absolute path; see --peer in docs/design/evidence.md.
+Use the newest version of each peer, with every setting that makes it faster.
 """
 
 import argparse
@@ -17,7 +18,7 @@ from pathlib import Path
 
 import checking
 import running
-from bench import ROOT, Bench, Peers
+from bench import ROOT, Bench, Peer, Peers
 
 SECTIONS = [
     running.first_runs,
@@ -80,8 +81,13 @@ def main() -> None:
     parser.add_argument("program", type=Path, help="a release build of tribunal")
     parser.add_argument("--seed", type=int, required=True, help="a seed that nothing was tuned on")
     parser.add_argument("--only", choices=names, help="print one section, also on a busy machine")
-    parser.add_argument("--awdit", metavar="COMMAND", help="also time AWDIT on the transactions")
-    parser.add_argument("--porcupine", metavar="COMMAND", help="also time Porcupine")
+    for flag, use in [("--awdit", "AWDIT on the transactions"), ("--porcupine", "Porcupine")]:
+        parser.add_argument(
+            flag,
+            nargs=2,
+            metavar=("COMMAND", "SETUP"),
+            help=f"also time {use}; SETUP is a sentence on its version and settings",
+        )
     parser.add_argument(
         "--porcupine-files", metavar="FILE", type=Path, nargs="+", help="its histories of kv"
     )
@@ -89,7 +95,8 @@ def main() -> None:
     files = [file.absolute() for file in args.porcupine_files or []]
     if bool(args.porcupine) != bool(files) or not all(file.is_file() for file in files):
         parser.error("give --porcupine together with --porcupine-files that exist")
-    peers = Peers(args.awdit, args.porcupine, files)
+    awdit, porcupine = (Peer(*it) if it else None for it in (args.awdit, args.porcupine))
+    peers = Peers(awdit, porcupine, files)
     for program in [str(args.program.absolute())] + ([] if args.only else ["etcd", "redis-server"]):
         if not shutil.which(program):
             parser.error(f"{program} is no program; build or install it")
