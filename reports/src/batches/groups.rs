@@ -22,6 +22,7 @@ pub(crate) type GroupKey = (usize, Subject, String, String);
 type RunKey<'a> = (&'a str, [&'a str; 3], &'a [String]);
 
 /// Runs that failed in the same way, as far as their summaries show. They probably have one cause.
+#[derive(Clone)]
 pub(crate) struct Group<'a> {
     pub(crate) key: GroupKey,
     /// [`ShownStatus::Missed`] if the runs missed the same threshold, whatever their verdicts.

@@ -29,7 +29,7 @@ struct Row<'a> {
 }
 
 /// Renders a table of the failures and a summary of all runs, with a line end at the end. Runs that
-/// failed in the same way share a row, which shows the smallest of them, and lines with the other
+/// failed in the same way share a row, which shows the first of them, and lines with the other
 /// seeds, the rate and the shrunk example. A batch of at most 50 runs also shows the runs that
 /// passed. A campaign has a row for each combination instead.
 pub fn batch_table(batch: &Batch, style: Style) -> String {
@@ -99,9 +99,11 @@ fn push_remarks(out: &mut String, batch: &Batch, screen: Screen) {
     out.extend(batch.remarks().iter().map(|it| screen.lines("  ", &format!("({it})"))));
 }
 
-/// Row of a group's smallest run, with its sentence, the other seeds, the rate and the shrunk
-/// example below it.
+/// Row of a group's first run, with its sentence, the other seeds, the rate and the shrunk example
+/// below it. The commands that follow the table concern the first run too.
 fn group_row<'a>(group: &Group<'a>) -> Row<'a> {
+    let mut group = group.clone();
+    group.runs.sort_by_key(|run| (run.report.is_none(), run.line.seed));
     let count = group.runs.len();
     let others = (count > 1).then(|| {
         format!(

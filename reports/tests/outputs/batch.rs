@@ -162,7 +162,7 @@ fn failures_of_one_kind_are_one_entry() {
     assert!(summary.contains("22 of 24 runs: seeds 17, 1, 2, "), "the smallest first: {summary}");
     let table = batch_table(&batch, Style::PLAIN);
     assert_eq!(table.matches("INVALID").count(), 1 + 2, "{table}");
-    assert!(table.contains("and in 21 other runs: seeds 1, 2, 3"), "{table}");
+    assert!(table.contains("and in 21 other runs: seeds 2, 3, 4"), "{table}");
     assert_eq!(annotations(&batch, |_| true).len(), 2);
     // JUnit readers need a suite for each run.
     assert_eq!(parse(&batch_junit(&batch)).test_suites.len(), 24);

@@ -1,5 +1,6 @@
 //! Results without `-v`: one sentence, its evidence, the settings, and the next step.
 
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use crate::support::{Ended, Tribunal, has_program, program};
@@ -18,6 +19,14 @@ fn stored(tribunal: &Tribunal, name: &str) -> String {
 
 /// Runs a folder whose only node is this shell script.
 fn run_script(tribunal: &Tribunal, script: &str, flags: &str) -> Ended {
+    tribunal.file("node.sh", script);
+    let process = r#"program = "sh"
+args = ["{here}/node.sh", "{listen.main.host}", "{listen.main.port}"]"#;
+    run_program(tribunal, process, flags)
+}
+
+/// Runs a folder whose only process has these keys.
+fn run_program(tribunal: &Tribunal, process: &str, flags: &str) -> Ended {
     let system = r#"
 name = "mine"
 workloads = ["register"]
@@ -25,11 +34,8 @@ ports = { main = 7413 }
 options = { mode = "slow", password = "none" }
 client = { port = "main", speaks = "redis" }
 [[process]]
-program = "sh"
-args = ["{here}/node.sh", "{listen.main.host}", "{listen.main.port}"]
 "#;
-    tribunal.file("node.sh", script);
-    let folder = tribunal.file("system.toml", system).with_file_name("");
+    let folder = tribunal.file("system.toml", &format!("{system}{process}")).with_file_name("");
     call(tribunal, &format!("run --system {} --nodes 1 --nemesis none{flags}", folder.display()))
 }
 
@@ -84,6 +90,26 @@ fn a_wrong_flag_shows_the_complaint_and_no_usage() {
         let text = stored(&tribunal, name);
         assert!(text.contains("not defined: -datadir") && !text.contains("raise --"), "{name}");
     }
+}
+
+#[test]
+fn a_script_with_the_line_ends_of_windows_is_not_called_missing() {
+    let tribunal = Tribunal::new();
+    let script = tribunal.file("node.sh", "#!/bin/sh\r\nexec sleep 60\r\n");
+    std::fs::set_permissions(script, PermissionsExt::from_mode(0o755)).unwrap();
+    let ended = run_program(&tribunal, r#"program = "{here}/node.sh""#, "").exits(3);
+    ended.prints("node.sh exists, but its interpreter does not");
+}
+
+#[test]
+fn a_batch_describes_the_run_that_its_commands_concern() {
+    let flags = "--runs 5 --keep-going --seed 1 --time-limit 8s --rate 100";
+    let text = call(&Tribunal::new(), &format!("{STALE_READ} {flags}")).exits(1).stdout;
+    let line = |part| text.lines().find(|it| it.contains(part)).expect(part);
+    assert!(line("and in ").contains("other run"), "{text}");
+    let seed = line("✗ INVALID").split_whitespace().next().unwrap();
+    assert!(line("  repeat ").ends_with(&format!(" --seed {seed}")), "{text}");
+    assert!(line("  next ").contains(&format!("Z-{seed} ")), "{text}");
 }
 
 #[test]

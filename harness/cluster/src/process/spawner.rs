@@ -1,6 +1,7 @@
 //! Thread that starts processes.
 
 use std::io::ErrorKind;
+use std::path::Path;
 use std::process::{Child, Command};
 use std::sync::{Arc, mpsc};
 
@@ -142,6 +143,10 @@ fn spawn(
     let mut child = command.spawn().map_err(|error| match error.kind() {
         // The kernel returns EAGAIN when a limit on processes is reached.
         ErrorKind::WouldBlock => no_more_processes(&node.to_string()),
+        ErrorKind::NotFound if Path::new(&program).is_file() => failed(format!(
+            "{program} exists, but its interpreter does not; check its first line, which must not \
+             end as on Windows"
+        )),
         _ => failed(format!("{program}: {error}")),
     })?;
     let entered = match Identity::of(child.id()) {
