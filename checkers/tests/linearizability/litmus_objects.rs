@@ -122,7 +122,7 @@ fn set_anomalies_have_their_classes() {
 }
 
 #[test]
-fn an_element_whose_add_answered_false_is_explained_with_that_add() {
+fn a_counterexample_names_the_add_that_answered_false() {
     let script = "1 add 5 ok false\n2 read ok [5]";
     let concurrent = "2 read\n1 add 5 ok false\n2 ok [5]";
     for script in [script, concurrent] {
