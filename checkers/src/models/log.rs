@@ -319,7 +319,10 @@ impl Notation for Log {
     }
 
     fn classify(&self, conflict: &[Interval<Log>], all: &[Interval<Log>]) -> Box<dyn Kind<Log>> {
-        Box::new(text::classify(conflict, all))
+        match text::MissingOffset::of(conflict, all) {
+            Some(kind) => Box::new(kind),
+            None => Box::new(text::classify(conflict, all)),
+        }
     }
 }
 

@@ -331,7 +331,8 @@ fn log_anomalies_have_their_classes() {
     invalid(name, "1 send 5 ok 0\n1 send 6 ok 0", "lost update");
     invalid(name, "1 send 5 ok 0\n2 poll ok [[0 6]]", "two values");
     invalid(name, "1 poll ok [[0 6]]", "value from nowhere");
-    invalid(name, "1 send 5 ok 0\n1 send 6 ok 2", "missing offset");
+    let gap = invalid(name, "1 send 5 ok 0\n1 send 6 ok 2", "missing offset").witness.unwrap();
+    assert!(gap.words.contains(&"  A needs a message at offset 1;".to_owned()), "{:#?}", gap.words);
     invalid(name, "1 send 5 ok 0\n1 poll 0 ok [[1 5]]", "wrong offsets");
     invalid(name, "1 send 5 ok 1\n1 send 6 ok 0", "reordered");
     valid(name, "1 send 5\n2 send 6 ok 1\n2 send 7 ok 2\n1 ok 0\n2 send 8 ok 3");

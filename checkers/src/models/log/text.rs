@@ -3,8 +3,44 @@
 use tribunal_history::anomalies::{STALE_READ, VALUE_FROM_NOWHERE};
 
 use super::Log;
-use crate::Interval;
+use super::reduction::is_impossible_alone;
 use crate::models::text::Class;
+use crate::{Interval, Kind, Speaker};
+
+const MISSING_OFFSET: Class =
+    Class { class: "missing offset", headline: "has an offset that no send returned" };
+
+/// One operation that needs a message at this offset, which no send can have appended.
+pub(super) struct MissingOffset(u64);
+
+impl MissingOffset {
+    pub(super) fn of(conflict: &[Interval<Log>], all: &[Interval<Log>]) -> Option<MissingOffset> {
+        let is_missing = is_impossible_alone(conflict, all)
+            && classify(conflict, all).class == MISSING_OFFSET.class;
+        conflict.first().filter(|_| is_missing)?.required_offset().map(MissingOffset)
+    }
+}
+
+impl Kind<Log> for MissingOffset {
+    fn class(&self) -> &'static str {
+        MISSING_OFFSET.class
+    }
+
+    fn headline(&self) -> &'static str {
+        MISSING_OFFSET.headline
+    }
+
+    fn argument(&self, speaker: &Speaker<'_, Log>) -> Option<Vec<String>> {
+        let (name, offset) = (speaker.name(0)?, self.0);
+        Some(vec![
+            format!("{name} needs a message at offset {offset};"),
+            format!(
+                "no send returned {offset}, and none of unknown outcome began before {name} ended;"
+            ),
+            "so no send can have put a message there: a contradiction".to_owned(),
+        ])
+    }
+}
 
 /// Returns the first class that fits the operations of the conflict.
 pub(super) fn classify(conflict: &[Interval<Log>], all: &[Interval<Log>]) -> Class {
@@ -67,7 +103,7 @@ pub(super) fn classify(conflict: &[Interval<Log>], all: &[Interval<Log>]) -> Cla
         return Class { class: "reordered", headline: "gave a lower offset to a later message" };
     }
     if conflict.len() == 1 {
-        return Class { class: "missing offset", headline: "has an offset that no send returned" };
+        return MISSING_OFFSET;
     }
     Class::PLAIN
 }
