@@ -153,7 +153,9 @@ fn a_stored_plan_takes_only_its_own_folder_from_the_file() {
 fn a_suggested_hunt_ignores_the_file_if_its_run_did() {
     let project = Project::new(FILE);
     project.call(&format!("{SHORT} --no-project")).exits(0).prints(" --no-project --budget");
-    assert!(!project.call(SHORT).exits(0).stdout.contains("--no-project"));
+    for command in [SHORT, "run --plan latest"] {
+        assert!(!project.call(command).exits(0).stdout.contains("--no-project"), "{command}");
+    }
 }
 
 #[test]

@@ -140,12 +140,14 @@ fn spawn(
     tie_to_this_thread(&mut command);
     let failed = |reason: String| ClusterError::Start { node, reason };
     let program = command.get_program().display().to_string();
+    // A bare name is looked up in PATH, and not in the current folder.
+    let is_file = |path: &Path| path.is_absolute() && path.is_file();
     let mut child = command.spawn().map_err(|error| match error.kind() {
         // The kernel returns EAGAIN when a limit on processes is reached.
         ErrorKind::WouldBlock => no_more_processes(&node.to_string()),
-        ErrorKind::NotFound if Path::new(&program).is_file() => failed(format!(
-            "{program} exists, but its interpreter does not; check its first line, which must not \
-             end as on Windows"
+        ErrorKind::NotFound if is_file(Path::new(&program)) => failed(format!(
+            "{program} exists, but its interpreter does not; if it is a script, check its first \
+             line, which must not end as on Windows"
         )),
         _ => failed(format!("{program}: {error}")),
     })?;

@@ -167,7 +167,9 @@ pub(crate) fn prepare_from(
         cluster,
         sites,
         context: context.clone(),
-        ignores_project: context.has_project && settings.origins.is_empty(),
+        ignores_project: context.has_project
+            && settings.origins.is_empty()
+            && settings.plan.is_none(),
         stop_on_violation,
         judges_prefixes: true,
         window: numbers::window(settings)?,

@@ -37,7 +37,7 @@ pub struct PreparedTest {
     /// Machines of the cluster. `hosts` includes those of `--hosts-file`.
     pub(crate) sites: SiteSettings,
     pub(crate) context: Context,
-    /// Whether there is a project file, but no setting is from it.
+    /// Whether there is a project file, but no setting is from it or from a stored plan.
     pub(crate) ignores_project: bool,
     /// Changes that a live run may make to the plan.
     pub(crate) fitting: tribunal_engine::Fitting,
