@@ -34,9 +34,11 @@ LIVE_SHRINK = "tribunal shrink latest --time-limit 30s"
 # The only changes to commands, for those that depend on luck or take minutes.
 CHANGES = {
     "tribunal hunt": "tribunal hunt --nemesis isolate-leader --operation-timeout 500ms",
-    # A hunt's finding may be rare, and so may the result of a long shrinking.
+    # A hunt's finding may be rare, and so may the result of a long shrinking. A short one makes a
+    # single run; if that misses the failure, the page says to shrink again.
     LIVE_SHRINK: "tribunal run --schedule long-partition.json --option reads=serializable"
-    f" --stop-on-violation; {LIVE_SHRINK}",
+    f" --stop-on-violation; for _ in 1 2 3; do {LIVE_SHRINK}; code=$?;"
+    " [ $code = 2 ] || break; done; exit $code",
     "--time-limit 30s": "--time-limit 3s",
     "--time-limit 1m": "--time-limit 3s",
     "virtual --nemesis isolate-leader,kill": "virtual --schedule long-partition.json",
