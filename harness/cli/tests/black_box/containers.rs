@@ -163,7 +163,8 @@ async fn long_test_a_power_cut_loses_unsynced_data_of_a_volume() {
     let Some(system) = with_images(DURABLE).await.filter(|_| has_disks()) else { return };
     let flags = "--nemesis=power --time-limit=20s --option=disk-faults=on";
     run(&Tribunal::new(), &system, flags).exits(0);
-    run(&Tribunal::new(), &system, &format!("{flags} --option=sync=no")).exits(1).prints("lost");
+    let unsynced = run(&Tribunal::new(), &system, &format!("{flags} --option=sync=no"));
+    unsynced.exits(1).prints("Lost element");
 }
 
 #[tokio::test]
