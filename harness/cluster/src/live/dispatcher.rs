@@ -280,17 +280,19 @@ impl Dispatcher {
         let (status, driver_events) =
             (Arc::clone(&supervisor.status), running.driver_events.clone());
         tokio::spawn(async move {
-            let (change, missing) = match timeout_at(deadline, answered).await {
+            let answer = timeout_at(deadline, answered).await;
+            let state = status.lock().unwrap_or_else(PoisonError::into_inner).state;
+            let (change, missing) = match answer {
                 Ok(Ok(part)) => (part.change, "its supervisor reported no change"),
                 Ok(Err(_)) => (None, "its supervisor has ended"),
+                // On a busy machine, a supervisor that has waited for the node misses its margin.
+                Err(_) if state == NodeState::Starting => {
+                    (None, "it was not ready within its time limit")
+                }
                 Err(_) => (None, "its supervisor did not answer in time"),
             };
-            let (state, cause, detail) = change.unwrap_or_else(|| {
-                let state = status.lock().unwrap_or_else(PoisonError::into_inner).state;
-                // The supervisor did not answer, so the state of the node is unknown: report a
-                // failure of the harness.
-                (state, Cause::Harness, missing.into())
-            });
+            // Without an answer the state of the node is unsure: report a failure of the harness.
+            let (state, cause, detail) = change.unwrap_or((state, Cause::Harness, missing.into()));
             let _ = driver_events.send(DriverEvent::Node { node, state, cause, detail });
         });
     }
