@@ -38,10 +38,11 @@ class Library:
 
     def __init__(self, node: Node) -> None:
         sending = settings(node) | {"linger.ms": 0, "request.timeout.ms": 1000}
+        # `message.timeout.ms` keeps its default. A message that expires makes the library begin a
+        # new epoch, in which the broker cannot recognise a repeated message.
         self.plain_settings = sending | {
             "acks": node.options["acks"],
             "enable.idempotence": node.options["idempotence"],
-            "message.timeout.ms": 10_000,
         }
         self.plain = [Producer(self.plain_settings)]
         self.transactions = Transactions(sending)
