@@ -27,19 +27,37 @@ fn discarded_text(all: &[Discarded]) -> String {
         return "nothing discarded".into();
     }
     let line = |it: &Discarded| {
-        let change = match it.change.as_deref() {
-            Some(zeros @ Discarded::ZEROS_AT_END) => format!(", {zeros}"),
-            Some(change) => format!(", {change} undone"),
-            None => String::new(),
+        let bytes = quantity(it.bytes, "byte");
+        let lost = match it.change.as_deref() {
+            Some(zeros @ Discarded::ZEROS_AT_END) => format!("{bytes}, {zeros}"),
+            Some(change) if it.bytes == 0 => format!("{change} undone"),
+            Some(change) => format!("{bytes}, {change} undone"),
+            None => bytes,
         };
         let synced = it.last_sync.map_or_else(
             || "not synced since the boot".into(),
             |before| format!("last synced {} before", Nanos::from(before)),
         );
-        format!("{} ({}{change}, {synced})", it.file, quantity(it.bytes, "byte"))
+        format!("{} ({lost}, {synced})", it.file)
     };
     let mut lines: Vec<String> = all.iter().take(FILES_MAX).map(line).collect();
     lines.extend((all.len() > FILES_MAX).then(|| format!("{} more", all.len() - FILES_MAX)));
     let bytes = quantity(all.iter().map(|it| it.bytes).sum(), "byte");
     format!("{bytes} discarded: {}", lines.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_lost_only_its_name_shows_no_bytes() {
+        let renamed = |bytes| {
+            let change = Some("rename from old".into());
+            discarded_text(&[Discarded { file: "new".into(), bytes, change, last_sync: None }])
+        };
+        let only_name = "new (rename from old undone, not synced since the boot)";
+        assert!(renamed(0).ends_with(only_name), "{}", renamed(0));
+        assert!(renamed(3).contains("new (3 bytes, rename from old undone, "), "{}", renamed(3));
+    }
 }
