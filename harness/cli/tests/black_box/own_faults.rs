@@ -102,6 +102,18 @@ fn own_faults_give_evidence_and_are_stored_without_commands() {
 }
 
 #[test]
+fn only_a_run_with_a_fault_needs_its_program() {
+    if !has_program("redis-server") {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let tables = fault("greet", "start = $(true)") + &fault("rare", "start = ['absent-program']");
+    run(&tribunal, &tables, json!([{ "own": "greet" }]), "").exits(0);
+    let with_it = run(&tribunal, &tables, json!([{ "own": "rare" }]), "");
+    with_it.exits(69).prints("needs the program 'absent-program'");
+}
+
+#[test]
 fn a_removed_node_may_exit_and_returns_with_new_options() {
     if !has_program("redis-server") {
         return;

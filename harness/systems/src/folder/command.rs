@@ -116,6 +116,10 @@ impl Command {
 impl Description {
     /// All commands, for the search for secrets, programs and uses of the folder.
     pub(super) fn commands(&self) -> impl Iterator<Item = &Command> {
+        self.commands_without_faults().chain(self.faults.iter().flat_map(|fault| fault.commands()))
+    }
+
+    pub(super) fn commands_without_faults(&self) -> impl Iterator<Item = &Command> {
         let probes = self.processes.iter().filter_map(|process| match &process.ready {
             Ready::Command(command) => Some(command),
             _ => None,
@@ -124,7 +128,6 @@ impl Description {
             .chain(self.jobs.iter().map(|job| &job.command))
             .chain(self.steps.iter().map(|step| &step.command))
             .chain(self.tests.iter().map(|test| &test.command))
-            .chain(self.faults.iter().flat_map(|fault| fault.commands()))
     }
 }
 

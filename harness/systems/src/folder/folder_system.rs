@@ -21,7 +21,6 @@ use super::workloads::{WorkloadCommands, WorkloadPrograms};
 use super::{FILES_MAX, copied_files, groups};
 use crate::foreign::{Callers, Foreign, usual_nemesis};
 use crate::json_client::{ClientProgram, JsonCallers, role_source};
-use crate::program::in_path;
 
 /// Path in a container to the copy of the system's folder, if `system.toml` specifies an image.
 const HERE_IN_CONTAINER: &str = "/system";
@@ -437,23 +436,7 @@ impl Foreign for FolderSystem {
     }
 
     fn missing_program(&self, plan: &Plan) -> Option<String> {
-        let processes = &self.described.processes;
-        let on_machine = if self.runs_elsewhere(plan) { &[][..] } else { processes };
-        let programs = on_machine.iter().map(|process| &process.program);
-        let client = match &self.described.client {
-            Client::Program { program, .. } => Some(program),
-            Client::None | Client::Builtin(_) => None,
-        };
-        let commands =
-            self.described.commands().filter(|it| it.is_outside || !self.runs_elsewhere(plan));
-        let names = programs
-            .chain(client)
-            .chain(commands.map(|it| &it.program))
-            .filter_map(Template::as_text);
-        names
-            .filter(|name| !name.contains('/') && in_path(name).is_none())
-            .map(str::to_owned)
-            .next()
+        self.missing_program_with(plan, &[])
     }
 
     fn commands(&self, plan: &Plan) -> Vec<String> {

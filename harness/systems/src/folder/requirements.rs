@@ -9,8 +9,26 @@ use super::FolderSystem;
 use super::description::Client;
 use super::node_spec::{command_texts, secrets, variables};
 use super::template::{Placeholder, Template};
+use crate::program::in_path;
 
 impl FolderSystem {
+    /// Program that is not in `PATH`, and that a run of this plan with these own faults needs.
+    #[doc(hidden)]
+    pub fn missing_program_with(&self, plan: &Plan, own_faults: &[&str]) -> Option<String> {
+        let (described, is_local) = (&self.described, !self.runs_elsewhere(plan));
+        let programs = described.processes.iter().filter(|_| is_local).map(|it| &it.program);
+        let client = match &described.client {
+            Client::Program { program, .. } => Some(program),
+            Client::None | Client::Builtin(_) => None,
+        };
+        let faults = described.faults.iter().filter(|it| own_faults.contains(&&*it.own.name));
+        let commands = described.commands_without_faults();
+        let commands = commands.chain(faults.flat_map(|fault| fault.commands()));
+        let commands = commands.filter(|it| it.is_outside || is_local).map(|it| &it.program);
+        let mut names = programs.chain(client).chain(commands).filter_map(Template::as_text);
+        names.find(|name| !name.contains('/') && in_path(name).is_none()).map(str::to_owned)
+    }
+
     /// Programs that a run starts on this machine: names in `PATH`, and absolute paths. Leaves out
     /// those whose names depend on the node or the environment.
     pub(crate) fn local_programs(&self, plan: &Plan) -> Vec<String> {

@@ -303,8 +303,7 @@ fn check(words: &[String]) -> Result<PreparedTest, Failure> {
     if plan.nodes == 1 && planned.any(|fault| fault.family == FaultFamily::Partition) {
         return refuse(format!("nemesis '{}' needs links between nodes", plan.nemesis));
     }
-    let programs = prepared.system.programs();
-    if let Some(program) = programs.and_then(|programs| programs.missing_program(plan)) {
+    if let Some(program) = prepared.missing_program() {
         return refuse(format!("system '{}' needs the program '{program}'", plan.system));
     }
     match prepared.refused().into_values().next() {

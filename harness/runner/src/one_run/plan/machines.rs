@@ -22,6 +22,15 @@ pub(crate) const DISK_OPTIONS: &[&str] = &[CRASH_MODEL, "disk-faults", "disk-mb"
 const DISK_MB_MAX: i64 = 1 << 20;
 
 impl PreparedTest {
+    /// Program that this run needs and this machine does not have.
+    pub(crate) fn missing_program(&self) -> Option<String> {
+        let programs = self.system.programs()?;
+        match programs.folder() {
+            Some(folder) => folder.missing_program_with(&self.plan, &self.test().own_faults()),
+            None => programs.missing_program(&self.plan),
+        }
+    }
+
     /// Planned faults that the system cannot take in this kind of cluster, with the reasons.
     pub(crate) fn refused(&self) -> BTreeMap<FaultId, String> {
         use FaultFamily::{Clock, Disk, DiskLoss, Power};

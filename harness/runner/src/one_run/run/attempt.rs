@@ -127,9 +127,8 @@ pub(super) fn write_accepted_junit(
 
 /// Checks that the programs of a system are installed.
 pub(super) fn require_programs(prepared: &PreparedTest) -> Result<(), Failure> {
+    let Some(program) = prepared.missing_program() else { return Ok(()) };
     let programs = prepared.system.programs();
-    let missing = programs.and_then(|programs| programs.missing_program(&prepared.plan));
-    let Some(program) = missing else { return Ok(()) };
     let message = format!("system '{}' needs the program '{program}'", prepared.system.name());
     let system = prepared.settings.iter().find(|it| it.name == "system");
     let help = if system.is_some_and(|it| Path::new(&it.value).join(&program).is_file()) {
