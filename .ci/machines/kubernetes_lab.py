@@ -3,6 +3,7 @@
 import json
 import os
 import select
+import shutil
 import socket
 import subprocess
 import sys
@@ -120,6 +121,7 @@ class Call:
         folder.mkdir()
         self.folder, self.words, self.began = folder, words, time.monotonic()
         env = {**os.environ, "KUBECONFIG": str(folder.parent / "kubeconfig")}
+        env["PATH"] = f"{folder.parent}:{env['PATH']}"
         with (folder / "output").open("w") as out:
             self.process = subprocess.Popen(words, cwd=folder, env=env, stdout=out, stderr=out)
 
@@ -194,6 +196,14 @@ class Lab:
         eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
         path = f"/api/v1/namespaces/{self.name}/pods/{pod}/eviction"
         self.kubectl(f"create --raw {path} -f -", text=json.dumps(eviction))
+
+    def hide_exit_statuses(self) -> None:
+        """Shows Tribunal each pod as if the garbage collector had removed its dead containers."""
+        real, wrapper = shutil.which("kubectl"), self.folder / "kubectl"
+        hidden = f'{real} "$@" | sed s/lastState/hidden/'
+        cases = f'*" get pod "*) {hidden} ;; *) exec {real} "$@" ;;'
+        wrapper.write_text(f'#!/bin/sh\ncase "$*" in {cases} esac\n')
+        wrapper.chmod(0o755)
 
     def create_etcd(self, shares_processes: bool = True) -> None:
         members = "".join(MEMBER.replace("POD", pod) for pod in PODS).replace("SPACE", self.name)

@@ -140,6 +140,17 @@ def crash_and_interrupt(lab: Lab) -> None:
     assert state(lab) == before
 
 
+def crash_without_status(lab: Lab) -> None:
+    lab.create_etcd()
+    lab.await_etcd()
+    lab.hide_exit_statuses()
+    run = lab.run(f"{EXISTING} --time-limit 15s", fault(DELAY, "n1", 0, 5))
+    run.await_faults(1)
+    lab.shell("db-0", "kill -ABRT $(cat /data/pid)", "etcd")
+    run.exits(2, "pod db-0 restarted after an exit that Kubernetes no longer shows")
+    lab.run(f"{EXISTING} --time-limit 8s", fault(KILL, "n2", 0, 3)).exits(0)
+
+
 def deletion_during_a_cut(lab: Lab) -> None:
     lab.create_etcd(shares_processes=False)
     lab.await_etcd()
@@ -294,7 +305,7 @@ def bad_existing_pods(lab: Lab) -> None:
 
 
 SCENARIOS = [short, new_pods, clocks_and_disks, existing_pods, kills_last, deletion_during_a_cut]
-SCENARIOS += [guards, bad_input, bad_existing_pods, crash_and_interrupt]
+SCENARIOS += [guards, bad_input, bad_existing_pods, crash_and_interrupt, crash_without_status]
 SCENARIOS += [deletion_during_outages, losses_in_existing_pods, losses_in_new_pods]
 
 run_scenarios(WORK, SCENARIOS, CHOICE)

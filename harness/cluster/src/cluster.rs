@@ -133,6 +133,12 @@ pub trait Cluster: Send {
         Box::pin(async { Vec::new() })
     }
 
+    /// Reasons against *valid* that only the cluster knows. Call it at the end, while the nodes run.
+    #[doc(hidden)]
+    fn failed_gates(&self) -> BoxFuture<'_, Vec<Check>> {
+        Box::pin(async { Vec::new() })
+    }
+
     /// Facts about the host for reports, as pairs of name and value.
     fn facts(&self) -> Vec<(String, String)> {
         Vec::new()

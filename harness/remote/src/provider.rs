@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 
 use tribunal_cluster::{BoxFuture, ClusterError, Launcher, Unsupported};
-use tribunal_history::{Fault, NodeId};
+use tribunal_history::{Check, Fault, NodeId};
 
 use crate::Session;
 use crate::network::Network;
@@ -20,6 +20,11 @@ pub trait Provider: Send + Sync {
 
     /// Facts for reports.
     fn facts(&self) -> Vec<(String, String)>;
+
+    /// See [`tribunal_cluster::Cluster::failed_gates`].
+    fn failed_gates(&self) -> BoxFuture<'_, Vec<Check>> {
+        Box::pin(async { Vec::new() })
+    }
 
     /// Says before `open` that the nodes need a tracer, and whether they also need a disk.
     fn equip(&mut self, _has_disk: bool) {}

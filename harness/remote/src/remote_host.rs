@@ -11,7 +11,7 @@ use tribunal_cluster::{
     BoxFuture, Cause, ClusterError, DriverEvent, DriverEvents, Host, HostSetup, Ledger,
     LiveCluster, LiveOptions, MachineOptions, NodePlacement, SystemPorts, Unsupported,
 };
-use tribunal_history::{Fault, Nanos, NodeId, NodeState, Seed};
+use tribunal_history::{Check, Fault, Nanos, NodeId, NodeState, Seed};
 use tribunal_namespace::InitLauncher;
 use tribunal_netfault::check_agents;
 use tribunal_netfault::protocol::Abilities;
@@ -175,6 +175,10 @@ impl Host for RemoteHost {
         facts.extend(self.network.iter().flat_map(Network::facts));
         facts.extend(self.visits.iter().filter_map(|visit| visit.clock.clone()));
         facts
+    }
+
+    fn failed_gates(&self) -> BoxFuture<'_, Vec<Check>> {
+        self.provider.failed_gates()
     }
 
     fn timings(&self) -> Vec<(String, Nanos)> {

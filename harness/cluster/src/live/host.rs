@@ -86,6 +86,12 @@ pub trait Host: Send + Sync {
     #[doc(hidden)]
     fn report_sends(&self, _to: &Observations) {}
 
+    /// See [`crate::Cluster::failed_gates`].
+    #[doc(hidden)]
+    fn failed_gates(&self) -> BoxFuture<'_, Vec<Check>> {
+        Box::pin(async { Vec::new() })
+    }
+
     /// See [`crate::Cluster::losses`].
     #[doc(hidden)]
     fn losses(&self) -> BoxFuture<'_, Vec<Loss>> {

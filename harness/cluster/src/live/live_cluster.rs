@@ -176,6 +176,10 @@ impl<H: Host> Cluster for LiveCluster<H> {
         })
     }
 
+    fn failed_gates(&self) -> BoxFuture<'_, Vec<Check>> {
+        self.host.failed_gates()
+    }
+
     fn facts(&self) -> Vec<(String, String)> {
         self.dispatcher.facts(&self.host)
     }

@@ -130,6 +130,10 @@ impl Cluster for Background {
         within(&self.runtime, || self.cluster.losses())
     }
 
+    fn failed_gates(&self) -> BoxFuture<'_, Vec<Check>> {
+        within(&self.runtime, || self.cluster.failed_gates())
+    }
+
     fn facts(&self) -> Vec<(String, String)> {
         self.cluster.facts()
     }

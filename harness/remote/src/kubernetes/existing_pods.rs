@@ -9,11 +9,12 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tribunal_cluster::launching::{Spawner, make_folder};
 use tribunal_cluster::{BoxFuture, ClusterError, Ledger, Unsupported};
-use tribunal_history::{Fault, FaultKind, NodeId};
+use tribunal_history::{Check, Fault, FaultKind, GateKind, NodeId};
 
 use super::followed_pod::{Access, FollowedPod};
 use super::kubectl::{Kubectl, refusal};
 use super::pod_node::PodLauncher;
+use super::restarts::Restarts;
 use super::rights::missing_rights;
 use super::selection::{Selection, own_services};
 use crate::{Network, Provider, Site};
@@ -123,14 +124,23 @@ impl Provider for ExistingPods {
     fn facts(&self) -> Vec<(String, String)> {
         let pods: Vec<_> = self.pods.iter().map(|it| it.state.borrow().pod.clone()).collect();
         let mut facts = self.access.kubectl.facts(&pods);
-        for state in self.pods.iter().map(|it| it.state.borrow()).filter(|it| it.restarts > 0) {
-            let count = format!(
-                "{}, of which kills explain {}",
-                state.restarts,
-                state.kills.min(state.restarts)
-            );
-            facts.push((format!("restarts in {}", state.pod.name()), count));
+        for state in self.pods.iter().map(|it| it.state.borrow()) {
+            if let Restarts { count: count @ 1.., kills, .. } = state.restarts {
+                let count = format!("{count}, of which kills explain {}", kills.min(count));
+                facts.push((format!("restarts in {}", state.pod.name()), count));
+            }
         }
         facts
+    }
+
+    fn failed_gates(&self) -> BoxFuture<'_, Vec<Check>> {
+        Box::pin(async {
+            let restarts = join_all(self.pods.iter().map(|it| it.unexplained_restart())).await;
+            let gate = |figure| {
+                let remedy = "look for a crash in the node's log, and run again";
+                GateKind::Other("every restart explained".into()).check(false, figure, remedy)
+            };
+            restarts.into_iter().flatten().take(1).map(gate).collect()
+        })
     }
 }

@@ -15,11 +15,12 @@ use super::inside::POD_COMMAND;
 use super::kubectl::Kubectl;
 use super::owner::run_name;
 use super::pod::{POLL_INTERVAL, Pod, START_TIMEOUT, Wait, agent_security, text};
+use super::restarts::Restarts;
 use crate::channel::Stream;
 use crate::protocol::{Service, receive};
 use crate::{Network, Session};
 
-/// Time limit for the cluster to say why an agent is lost.
+/// Time limit for the cluster to say why an agent is lost, or whether a container has restarted.
 const EXPLANATION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Means by which a run reaches its pods.
@@ -113,9 +114,7 @@ pub(super) struct State {
     pub(super) deletions: u32,
     /// Time from the latest deletion until the new pod had all faults.
     pub(super) outage: Nanos,
-    pub(super) kills: u64,
-    /// Number of times that the kubelet has started the system's container again.
-    pub(super) restarts: u64,
+    pub(super) restarts: Restarts,
     /// Exit status of a crash of the current incarnation.
     pub(super) crash: Option<i32>,
 }
@@ -132,8 +131,8 @@ pub(super) struct FollowedPod {
 impl FollowedPod {
     pub(super) fn new(access: Access, pod: Pod, session: Session) -> FollowedPod {
         let (name, phase, outage) = (pod.name().into(), Phase::Attached, Nanos::ZERO);
-        let state =
-            State { phase, pod, session, deletions: 0, outage, kills: 0, restarts: 0, crash: None };
+        let restarts = Restarts::since(&pod, &access.container);
+        let state = State { phase, pod, session, deletions: 0, outage, restarts, crash: None };
         FollowedPod { access, name, state: watch::Sender::new(state), hold: Mutex::default() }
     }
 
@@ -151,6 +150,29 @@ impl FollowedPod {
             Phase::Lost(reason) => Err(reason.clone()),
             _ => Ok(()),
         }
+    }
+
+    pub(super) fn note_restarts(&self, now: &Pod) {
+        self.state.send_modify(|it| {
+            let crash = it.restarts.note(now, &self.access.container);
+            it.crash = it.crash.or(crash);
+        });
+    }
+
+    /// Looks at the pod a last time, and describes a restart that the run could not handle.
+    pub(super) async fn unexplained_restart(&self) -> Option<String> {
+        // The reader of the log notices a restart only after a second or more.
+        let now = timeout(EXPLANATION_TIMEOUT, self.access.kubectl.pod(&self.name)).await;
+        if let Ok(Ok(now)) = now {
+            self.note_restarts(&now);
+        }
+        let State { crash, restarts, .. } = &*self.state.borrow();
+        let cause = match crash {
+            Some(code) => format!("exit status {code}"),
+            None if restarts.may_hide_crash() => "an exit that Kubernetes no longer shows".into(),
+            None => return None,
+        };
+        Some(format!("pod {} restarted after {cause}", self.name))
     }
 
     /// Deletes the pod whenever a fault asks for it, until the agent is lost in another way.
@@ -222,7 +244,7 @@ impl FollowedPod {
             return Err(io::Error::other("its container has no process"));
         }
         *self.hold.lock().await = Some(stream);
-        self.state.send_modify(|it| it.kills += u64::from(kills));
+        self.state.send_modify(|it| it.restarts.kills += u64::from(kills));
         Ok(count)
     }
 

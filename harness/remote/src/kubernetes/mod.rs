@@ -9,6 +9,7 @@ mod owner;
 mod pod;
 mod pod_log;
 mod pod_node;
+mod restarts;
 mod rights;
 mod selection;
 

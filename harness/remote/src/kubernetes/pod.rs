@@ -70,11 +70,18 @@ impl Pod {
         all.find(|it| it["name"] == name).unwrap_or(&Value::Null)
     }
 
-    /// Exit status of the container's previous start, if that was certainly a crash. A cut or a
-    /// pause can fail a probe, and the kubelet's SIGTERM may then cause any ordinary status.
+    /// Exit status of the container's previous start, if the cluster still knows it.
+    pub(super) fn previous_exit(&self, name: &str) -> Option<i64> {
+        let end = &self.status(name)["lastState"]["terminated"];
+        // The kubelet invents a status for a container that it cannot find.
+        end["exitCode"].as_i64().filter(|_| end["reason"] != "ContainerStatusUnknown")
+    }
+
+    /// That exit status, if it was certainly a crash. A cut or a pause can fail a probe, and the
+    /// kubelet's SIGTERM may then cause any ordinary status.
     pub(super) fn crash(&self, name: &str) -> Option<i32> {
         use libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
-        let code = self.status(name)["lastState"]["terminated"]["exitCode"].as_i64()? as u8;
+        let code = self.previous_exit(name)? as u8;
         let is_probed =
             ["livenessProbe", "startupProbe"].iter().any(|it| self.container(name)[it].is_object());
         let is_fault =

@@ -40,12 +40,7 @@ pub(super) async fn read_log(
             let Ok(now) = kubectl.pod(&followed.name).await else { continue };
             let [old, new] = [&pod, &now].map(|it| it.status(container));
             if !["", text(old, "/containerID")].contains(&text(new, "/containerID")) {
-                let [old, new] = [old, new].map(|it| it["restartCount"].as_u64().unwrap_or(0));
-                let more = if now.uid() == pod.uid() { new.saturating_sub(old) } else { new };
-                followed.state.send_modify(|it| {
-                    it.restarts += more;
-                    it.crash = it.crash.or(now.crash(container));
-                });
+                followed.note_restarts(&now);
                 break (now, "--tail=-1");
             }
             // Only the connection has ended.
