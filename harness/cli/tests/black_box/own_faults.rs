@@ -111,6 +111,8 @@ fn only_a_run_with_a_fault_needs_its_program() {
     run(&tribunal, &tables, json!([{ "own": "greet" }]), "").exits(0);
     let with_it = run(&tribunal, &tables, json!([{ "own": "rare" }]), "");
     with_it.exits(69).prints("needs the program 'absent-program'");
+    let hunt = call(&tribunal, &tables, "hunt --seed 1 --runs 1 --time-limit 2s");
+    hunt.exits(69).prints("needs the program 'absent-program'");
 }
 
 #[test]

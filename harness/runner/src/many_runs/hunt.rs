@@ -159,6 +159,7 @@ struct RunningHunt<'a> {
 impl RunningHunt<'_> {
     /// Performs runs until the budget, their number, a finding or an interrupt ends them.
     fn search(&mut self, timed: &Context, first: &PreparedTest) -> Result<(), Failure> {
+        self.search.require_programs()?;
         self.deadline.set(Limits::interrupting_at(self.clock.began + self.planned.budget));
         let stop = timed.count_interrupts()?;
         self.measure();

@@ -22,7 +22,7 @@ mod violations;
 mod watchdog;
 pub(crate) mod world;
 
-pub(crate) use attempt::attempt_once;
+pub(crate) use attempt::{attempt_once, require_programs};
 pub use post_run::report_page;
 pub(crate) use recovery::Patience;
 pub(crate) use repetition::attempt;

@@ -303,7 +303,7 @@ fn check(words: &[String]) -> Result<PreparedTest, Failure> {
     if plan.nodes == 1 && planned.any(|fault| fault.family == FaultFamily::Partition) {
         return refuse(format!("nemesis '{}' needs links between nodes", plan.nemesis));
     }
-    if let Some(program) = prepared.missing_program() {
+    if let Some(program) = prepared.missing_program(&prepared.test().own_faults()) {
         return refuse(format!("system '{}' needs the program '{program}'", plan.system));
     }
     match prepared.refused().into_values().next() {

@@ -51,6 +51,7 @@ use crate::failure::{Failure, usage};
 use crate::one_run::clusters::SIM;
 use crate::one_run::context::Context;
 use crate::one_run::plan::{CodeView, PreparedTest, prepare, workloads_of};
+use crate::one_run::run::require_programs;
 use crate::one_run::settings::Settings;
 use menu::Menu;
 use sequences::Sequences;
@@ -103,6 +104,14 @@ impl Search {
         let sizes = sizes::stated(&usual);
         memory.code.forget_changed();
         Ok(Search { given, usual, workloads, menu, sizes, seed: seed.child("hunt"), memory })
+    }
+
+    /// Checks the programs of all faults at once, because a late run may be the first to use one.
+    ///
+    /// # Errors
+    /// If a program is missing.
+    pub(crate) fn require_programs(&self) -> Result<(), Failure> {
+        require_programs(&self.usual, &self.menu.names())
     }
 
     pub(crate) const fn memory(&self) -> &Memory {

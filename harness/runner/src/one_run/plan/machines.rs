@@ -22,11 +22,11 @@ pub(crate) const DISK_OPTIONS: &[&str] = &[CRASH_MODEL, "disk-faults", "disk-mb"
 const DISK_MB_MAX: i64 = 1 << 20;
 
 impl PreparedTest {
-    /// Program that this run needs and this machine does not have.
-    pub(crate) fn missing_program(&self) -> Option<String> {
+    /// Program that this test needs with these own faults, and this machine does not have.
+    pub(crate) fn missing_program(&self, own_faults: &[&str]) -> Option<String> {
         let programs = self.system.programs()?;
         match programs.folder() {
-            Some(folder) => folder.missing_program_with(&self.plan, &self.test().own_faults()),
+            Some(folder) => folder.missing_program_with(&self.plan, own_faults),
             None => programs.missing_program(&self.plan),
         }
     }

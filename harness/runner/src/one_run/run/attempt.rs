@@ -59,7 +59,7 @@ pub(crate) fn attempt_once(
     let has_probes = prepared.code_view.as_ref().is_some_and(|it| it.probes.is_some());
     environment::require_room(store, ROOM_BYTES)?;
     environment::require_files(&prepared.plan)?;
-    require_programs(&prepared)?;
+    require_programs(&prepared, &prepared.test().own_faults())?;
     let has_password = prepared.system.folder().is_some_and(|it| it.has_password());
     let limits = if has_password { limits.for_password(settings) } else { limits };
     live_cluster::require_program(&prepared)?;
@@ -125,9 +125,12 @@ pub(super) fn write_accepted_junit(
     done.folder.replace("junit.xml", accepted_junit(&done.trial, &done.record).as_bytes())
 }
 
-/// Checks that the programs of a system are installed.
-pub(super) fn require_programs(prepared: &PreparedTest) -> Result<(), Failure> {
-    let Some(program) = prepared.missing_program() else { return Ok(()) };
+/// Checks that the programs of a system and of these own faults are installed.
+pub(crate) fn require_programs(
+    prepared: &PreparedTest,
+    own_faults: &[&str],
+) -> Result<(), Failure> {
+    let Some(program) = prepared.missing_program(own_faults) else { return Ok(()) };
     let programs = prepared.system.programs();
     let message = format!("system '{}' needs the program '{program}'", prepared.system.name());
     let system = prepared.settings.iter().find(|it| it.name == "system");

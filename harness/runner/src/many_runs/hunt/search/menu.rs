@@ -66,6 +66,11 @@ impl Menu {
         Ok(Menu { items, is_given: given.nemesis.is_some() })
     }
 
+    /// Names of the nemeses, without their targets.
+    pub(super) fn names(&self) -> Vec<&str> {
+        self.items.iter().filter_map(|item| item.name.split(':').next()).collect()
+    }
+
     pub(super) fn has(&self, name: &str) -> bool {
         self.items.iter().any(|item| item.name == name)
     }

@@ -131,7 +131,7 @@ impl WorldFile {
         context: &Context,
     ) -> Result<PreparedTest, Failure> {
         let prepared = self.inputs.prepare(settings, context)?;
-        require_programs(&prepared)?;
+        require_programs(&prepared, &prepared.test().own_faults())?;
         require_program(&prepared)?;
         Ok(prepared)
     }
