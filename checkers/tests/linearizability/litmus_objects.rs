@@ -99,6 +99,18 @@ fn a_read_that_goes_back_behind_an_open_write_is_stale() {
 }
 
 #[test]
+fn the_replaced_value_of_an_open_write_is_stale() {
+    let name = "register";
+    let by_cas = "1 write 1\n2 cas [1 2] ok [1 2]\n3 read ok 1";
+    let words = invalid(name, by_cas, "stale read").witness.unwrap().words;
+    assert!(words.iter().any(|it| it.contains("B replaced it with 2")), "{words:#?}");
+    let by_repeated_value = "4 write 2 ok\n1 write 1\n3 read ok 1\n2 write 2 ok\n3 read ok 1";
+    invalid(name, by_repeated_value, "stale read");
+    valid(name, &format!("5 write 1\n{by_cas}"));
+    valid(name, "1 write 1\n2 write 2 ok\n3 read ok 1");
+}
+
+#[test]
 fn set_anomalies_have_their_classes() {
     let name = "set-linearizable";
     valid(name, "1 add 5 ok 5\n1 contains 5 ok true\n1 remove 5 ok\n1 contains 5 ok false");

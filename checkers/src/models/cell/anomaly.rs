@@ -60,6 +60,10 @@ pub(crate) enum Anomaly {
     /// began after `earlier` had ended. That value is the initial one, or a chain of cas leads from
     /// it to the other. No write of the later value need have ended.
     Reverted { reader: usize, earlier: usize },
+    /// `reader` saw a value that the cell had during a single period, and that `newer` had replaced
+    /// before `reader` began. `witness` saw the value too, and is `newer` or ended before it began.
+    /// The write of the value need not have ended.
+    Replaced { reader: usize, newer: usize, witness: usize },
     /// No condition above holds.
     Other,
 }
@@ -79,7 +83,8 @@ impl Anomaly {
             | Anomaly::Superseded { .. }
             | Anomaly::Shrunk { .. }
             | Anomaly::BackInTime { .. }
-            | Anomaly::Reverted { .. } => STALE_READ,
+            | Anomaly::Reverted { .. }
+            | Anomaly::Replaced { .. } => STALE_READ,
             Anomaly::Other => NOT_LINEARIZABLE,
         }
     }
@@ -98,7 +103,8 @@ impl Anomaly {
             | Anomaly::Superseded { .. }
             | Anomaly::Shrunk { .. }
             | Anomaly::BackInTime { .. }
-            | Anomaly::Reverted { .. } => "showed an older state",
+            | Anomaly::Reverted { .. }
+            | Anomaly::Replaced { .. } => "showed an older state",
             Anomaly::Other => "has no legal order",
         }
     }
@@ -138,6 +144,7 @@ pub(crate) fn classify(conflict: &[Operation], all: &[Operation]) -> Anomaly {
         .or_else(|| key.shrunk())
         .or_else(|| key.back_in_time())
         .or_else(|| key.reverted())
+        .or_else(|| key.replaced())
         .unwrap_or(Anomaly::Other)
 }
 
@@ -468,6 +475,20 @@ impl<'a> ClassifiedKey<'a> {
                 self.conflict[earlier].precedes(&self.conflict[reader]) && self.is_older(old, new)
             })?;
             Some(Anomaly::Reverted { reader, earlier: *earlier })
+        })
+    }
+
+    fn replaced(&self) -> Option<Anomaly> {
+        let (observers, conflict) = (self.observers(), self.conflict);
+        observers.iter().filter(|(_, old)| self.is_unique(old)).find_map(|&(reader, old)| {
+            observers.iter().filter(|(_, seen)| *seen == old).find_map(|&(witness, _)| {
+                let newer = (0..conflict.len()).find(|&newer| {
+                    conflict[newer].value_written().is_some_and(|value| value != old)
+                        && (newer == witness || conflict[witness].precedes(&conflict[newer]))
+                        && conflict[newer].precedes(&conflict[reader])
+                })?;
+                Some(Anomaly::Replaced { reader, newer, witness })
+            })
         })
     }
 

@@ -33,6 +33,9 @@ impl Kind<Cell> for Anomaly {
             }
             Anomaly::BackInTime { one, other, values } => text.back_in_time(*one, *other, values),
             Anomaly::Reverted { reader, earlier } => text.reverted(*earlier, *reader),
+            Anomaly::Replaced { reader, newer, witness } => {
+                text.replaced(*witness, *newer, *reader)
+            }
             Anomaly::Other => None,
         }
     }
@@ -242,6 +245,20 @@ impl ConflictText<'_> {
                 self.gap(earlier, reader)
             ),
             format!("yet {other} saw {old}: a contradiction"),
+        ])
+    }
+
+    fn replaced(&self, witness: usize, newer: usize, reader: usize) -> Option<Vec<String>> {
+        let (first, second, last) = (self.name(witness)?, self.name(newer)?, self.name(reader)?);
+        let old = self.seen(reader)?;
+        let new = self.operation(newer).value_written()?.show(self.speaker.values());
+        Some(vec![
+            format!("{old} was there only once, and {first} saw it;"),
+            format!(
+                "then {second} replaced it with {new}, and ended {}before {last} began;",
+                self.gap(newer, reader)
+            ),
+            format!("yet {last} saw {old}: a contradiction"),
         ])
     }
 
