@@ -32,6 +32,14 @@ impl NemesisInfo {
         )
     }
 
+    /// Whether each of its faults stops a majority of the nodes.
+    #[doc(hidden)]
+    pub const fn always_stops_majority(&self) -> bool {
+        use FaultTemplate::{Kill, Pause, Power};
+        let (Kill(targets) | Pause(targets) | Power(targets)) = self.template else { return false };
+        matches!(targets, Some(TargetChoice::All | TargetChoice::MajorityWithLeader))
+    }
+
     /// Clusters that support the nemesis.
     pub const fn reach(&self) -> SupportedOn {
         self.template.reach()

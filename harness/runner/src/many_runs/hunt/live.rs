@@ -153,9 +153,10 @@ impl LiveSearch<'_, '_> {
                 reach.set_calls(calls);
             }
         }
-        if prepared.system.nodes().max == 1 || self.hunt.planned.fixed.nodes == Some(1) {
-            pass_without_majority(&mut summary);
-        }
+        let is_single =
+            prepared.system.nodes().max == 1 || self.hunt.planned.fixed.nodes == Some(1);
+        let search = &self.hunt.search;
+        pass_without_majority(&mut summary, &|it| is_single || search.never_leaves_majority(it));
         // The timeline is that of the run with probes.
         inspection
             .reach
@@ -173,10 +174,10 @@ impl LiveSearch<'_, '_> {
 }
 
 /// A fault that meets operations but leaves no majority gives its gate no result, because another
-/// run should show service under it. On a single node none can, so the operations suffice.
-fn pass_without_majority(summary: &mut SimSummary) {
+/// run should show service under it. If none can, as on a single node, the operations suffice.
+fn pass_without_majority(summary: &mut SimSummary, is_never_served: &dyn Fn(&str) -> bool) {
     for gate in &mut summary.shared_gates {
-        if matches!(gate.kind(), GateKind::OperationsUnder(_)) {
+        if matches!(gate.kind(), GateKind::OperationsUnder(fault) if is_never_served(&fault)) {
             gate.passed.get_or_insert(true);
         }
     }

@@ -114,6 +114,11 @@ impl Search {
         require_programs(&self.usual, &self.menu.names())
     }
 
+    /// Whether no run can show service under this fault, because of the user's `--nemesis`.
+    pub(crate) fn never_leaves_majority(&self, fault: &str) -> bool {
+        self.menu.never_leaves_majority(fault)
+    }
+
     pub(crate) const fn memory(&self) -> &Memory {
         &self.memory
     }

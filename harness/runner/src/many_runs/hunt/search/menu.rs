@@ -71,6 +71,14 @@ impl Menu {
         self.items.iter().filter_map(|item| item.name.split(':').next()).collect()
     }
 
+    /// Whether the user allows this fault only in forms that stop a majority of all nodes.
+    pub(super) fn never_leaves_majority(&self, fault: &str) -> bool {
+        let mut forms = self.items.iter().filter(|item| item.fault() == fault).peekable();
+        self.is_given
+            && forms.peek().is_some()
+            && forms.all(|item| item.name == item.info.name && item.info.always_stops_majority())
+    }
+
     pub(super) fn has(&self, name: &str) -> bool {
         self.items.iter().any(|item| item.name == name)
     }
