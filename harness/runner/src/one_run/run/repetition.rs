@@ -10,8 +10,8 @@ use tribunal_engine::{give_verdict, set_expected_apart};
 use tribunal_history::known::Sighting;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
-    Check, EventKind, Finding, GateKind, Nanos, NodeEvent, NodeState, Phase, Record, RunState,
-    Status, Trial, Verdict, View,
+    Check, EventKind, Finding, GateKind, Nanos, NodeEvent, NodeState, Phase, PhaseSpan, Record,
+    RunState, Status, Trial, Verdict, View,
 };
 
 use super::known::{Comparer, go_past_known, has_entries};
@@ -84,9 +84,11 @@ impl Question {
             // After a quick recovery, time was not what the first run lacked.
             Question::Recovery => {
                 // The end of a run also waits for roles and copies, which is no lack of service.
+                let counts_wait = first.trial.gates.iter().any(lacks_function);
                 let took = match first.unrecovered {
-                    Some(_) => time_without_service(again),
-                    None => recovery_time(&again.trial),
+                    Some(_) => time_without_service(again, counts_wait),
+                    None if counts_wait => recovery_time(&again.trial),
+                    None => recovery_time(&again.trial).since(idle_wait(again)),
                 };
                 again.result().status(View::APART) == Status::Invalid
                     || again.trial.forbidden_violations().any(|it| it.checker == RECOVERY)
@@ -338,23 +340,43 @@ fn recovery_time(trial: &Trial) -> Nanos {
     ended.zip(healed).map_or(Nanos::ZERO, |(ended, healed)| ended.since(healed.began))
 }
 
-/// Time from the last heal until the nodes that serve had answered, and no longer failed. If none
-/// serves, the time to the end of the run.
-fn time_without_service(done: &FinishedRun) -> Nanos {
+/// Whether a gate says that the wait for every function to work again was in vain.
+///
+/// Even in a healthy system, that wait lasts until the load has drawn each function. So its length
+/// explains only this failure.
+fn lacks_function(gate: &Check) -> bool {
+    gate.has_failed() && matches!(gate.kind(), GateKind::Writes | GateKind::WorksAgain(_))
+}
+
+/// The phase of the heal, and the time from which no fault was in force.
+fn last_heal(done: &FinishedRun) -> (Option<&PhaseSpan>, Nanos) {
     let heal = done.trial.phases.iter().find(|span| span.phase == Phase::Heal);
     let heals = done.record.faults.iter().filter_map(|fault| fault.healed);
-    let healed = heals.chain(heal.map(|span| span.began)).max().unwrap_or_default();
+    (heal, heals.chain(heal.map(|span| span.began)).max().unwrap_or_default())
+}
+
+/// Part of the wait for every function in which the system already served.
+fn idle_wait(done: &FinishedRun) -> Nanos {
+    let (heal, healed) = last_heal(done);
+    let ended = heal.and_then(|span| span.ended).unwrap_or_default();
+    ended.since(healed + time_without_service(done, false))
+}
+
+/// Time from the last heal until the nodes that serve had answered, and no longer failed. If none
+/// serves, the time to the end of the run. With `counts_wait`, every function must work too.
+fn time_without_service(done: &FinishedRun, counts_wait: bool) -> Nanos {
+    let (heal, healed) = last_heal(done);
     let mut calls = done.record.history.calls();
     calls.retain(|call| call.invoked_at >= healed);
     let mut first_answers = BTreeMap::new();
     for call in calls.iter().filter(|call| call.result().is_some()) {
         first_answers.entry(call.node).or_insert(call.completed_at);
     }
-    let has_service = !first_answers.is_empty();
+    let counts_wait = counts_wait && !first_answers.is_empty();
     calls.retain(|call| call.result().is_none() && first_answers.contains_key(&call.node));
     let ends = calls.iter().map(|call| call.completed_at).chain(first_answers.into_values());
     // The heal lasts until every function works again, even if none fails meanwhile.
-    let ends = ends.chain([heal.and_then(|span| span.ended)].into_iter().filter(|_| has_service));
+    let ends = ends.chain([heal.and_then(|span| span.ended)].into_iter().filter(|_| counts_wait));
     // A run in which the claim allows that some node stays silent has waited in full.
     let is_excused = done.trial.expected.iter().any(|it| it.finding.checker == RECOVERY);
     match ends.flatten().max() {
