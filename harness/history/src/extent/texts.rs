@@ -1,4 +1,4 @@
-//! Finds an append that is missing in the middle of a text.
+//! Finds an append that is missing at the start or in the middle of a text.
 //!
 //! A late copy lacks only the end of a text, and a put replaces all of it. Neither explains a gap.
 
@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{Call, Completion, Function, Values};
 
 /// First read that shows two changes of its key, but lacks an append that was made between them.
+/// A text that begins with an append has seen no put, so it must have the earlier appends too.
 /// It judges only parts that end with their one comma, as those of the workload `kv-append` do.
 pub fn read_with_gap<'a>(calls: &'a [Call], values: &Values) -> Option<&'a Call> {
     // `None` if several changes have this text.
@@ -21,13 +22,20 @@ pub fn read_with_gap<'a>(calls: &'a [Call], values: &Values) -> Option<&'a Call>
             appends.insert((call.key, call.invoked), (call, text));
         }
     }
+    let empties = |call: &Call| match call.function {
+        Function::Put => values.text(call.argument).is_none_or(str::is_empty),
+        function => function != Function::Append && !function.is_read(),
+    };
+    let only_grows = !calls.iter().any(empties);
     let lacks_append = |read: &Call| {
         let text = values.text(read.result()?)?;
         let mut parts = text.split_inclusive(',');
         let first = (*changes.get(&(read.key, parts.next()?))?)?;
-        let last = (*changes.get(&(read.key, parts.next_back()?))?)?;
-        let between = (first.completed < last.invoked)
-            .then(|| appends.range((read.key, first.completed)..(read.key, last.invoked)))?;
+        let last = parts.next_back().map_or(Some(first), |it| *changes.get(&(read.key, it))?)?;
+        let is_from_start = only_grows && first.function == Function::Append;
+        let since = if is_from_start { 0 } else { first.completed };
+        let between = (since < last.invoked)
+            .then(|| appends.range((read.key, since)..(read.key, last.invoked)))?;
         let mut due = between.map(|it| it.1).filter(|(append, _)| append.completed < last.invoked);
         let shown: BTreeSet<&str> = text.split_inclusive(',').collect();
         Some(due.any(|(_, part)| part.split_inclusive(',').any(|it| !shown.contains(it))))
@@ -41,9 +49,9 @@ mod tests {
     use crate::{History, Nanos, Operation, Outcome, ProcessId, Value};
 
     #[test]
-    fn only_a_gap_in_the_middle_proves_a_loss() {
-        for (read, expected) in [("a,b,c,", false), ("a,b,", false), ("c,", false), ("a,c,", true)]
-        {
+    fn only_a_gap_before_a_later_append_proves_a_loss() {
+        let late = ["a,b,c,", "a,b,", "a,", "b,", ""].map(|read| (read, false));
+        for (read, expected) in late.into_iter().chain([("a,c,", true), ("c,", true)]) {
             let mut history = History::new();
             let steps = [
                 (Function::Put, "a,"),

@@ -216,7 +216,7 @@ impl<'a> HiddenSearch<'a> {
         }
     }
 
-    /// An append that a read lacks between two others. The checker calls that a stale read, but no
+    /// An append that a read lacks before a later one. The checker calls that a stale read, but no
     /// older state had this text, and a later put leaves the final reads nothing to show.
     fn lost_append(&self, key: &Excerpt) -> Hidden {
         let history = &key.record.history;
