@@ -133,7 +133,7 @@ pub trait Cluster: Send {
         Box::pin(async { Vec::new() })
     }
 
-    /// Reasons against *valid* that only the cluster knows. Call it at the end, while the nodes run.
+    /// Reasons against *valid* that only the cluster knows. Call it after the final reads.
     #[doc(hidden)]
     fn failed_gates(&self) -> BoxFuture<'_, Vec<Check>> {
         Box::pin(async { Vec::new() })
