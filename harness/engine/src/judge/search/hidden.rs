@@ -208,7 +208,7 @@ impl<'a> HiddenSearch<'a> {
                     // A read of a register shows a current, an old or an invented value.
                     (true, false) if self.search.inventions.is_some() => Hidden::Nothing,
                     (true, true) => {
-                        self.lost_append(key).or_else(|| self.take_answers_back(key.clone()))
+                        self.lost_change(key).or_else(|| self.take_answers_back(key.clone()))
                     }
                     _ => self.take_answers_back(key.clone()),
                 }
@@ -216,9 +216,9 @@ impl<'a> HiddenSearch<'a> {
         }
     }
 
-    /// An append that a read lacks before a later one. The checker calls that a stale read, but no
-    /// older state had this text, and a later put leaves the final reads nothing to show.
-    fn lost_append(&self, key: &Excerpt) -> Hidden {
+    /// A change that a read lacks before a later append. The checker calls that a stale read, but
+    /// no older state had this text, and a later put leaves the final reads nothing to show.
+    fn lost_change(&self, key: &Excerpt) -> Hidden {
         let history = &key.record.history;
         let calls = history.calls();
         let Search { checker, budget, .. } = *self.search;
@@ -227,7 +227,7 @@ impl<'a> HiddenSearch<'a> {
             .filter(|it| it.verdict == Verdict::Invalid);
         let loss = proof.map(|proof| Finding {
             anomaly: LOST_WRITE.to_owned(),
-            summary: format!("{} lost an acknowledged append, but kept later ones", proof.subject),
+            summary: format!("{} lost an acknowledged write, but kept later ones", proof.subject),
             ..proof
         });
         self.first_wanted(loss.into_iter().collect())
