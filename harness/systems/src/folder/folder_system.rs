@@ -436,7 +436,9 @@ impl Foreign for FolderSystem {
     }
 
     fn missing_program(&self, plan: &Plan) -> Option<String> {
-        self.missing_program_with(plan, &[])
+        // A plan does not say which own faults a run will draw.
+        let all: Vec<&str> = self.described.faults.iter().map(|it| &*it.own.name).collect();
+        self.missing_program_with(plan, &all)
     }
 
     fn commands(&self, plan: &Plan) -> Vec<String> {

@@ -56,6 +56,14 @@ fn plan(cluster: &str, options: &[(&str, &str)]) -> Plan {
 }
 
 #[test]
+fn a_plan_alone_needs_the_programs_of_all_own_faults() {
+    let fault = "[[fault]]\nname = 'rare'\nstart = ['absent-program']\n";
+    let shop = system(&format!("{}\n{fault}", SHOP.replace("shop-server", "sh")), "/".as_ref());
+    assert_eq!(shop.missing_program(&plan("process", &[])).as_deref(), Some("absent-program"));
+    assert_eq!(shop.missing_program_with(&plan("process", &[]), &[]), None);
+}
+
+#[test]
 fn programs_of_an_image_need_not_be_on_this_machine() {
     let shop = system(SHOP, "/".as_ref());
     assert_eq!(shop.missing_program(&plan("process", &[])).as_deref(), Some("shop-server"));
