@@ -197,13 +197,13 @@ class Lab:
         path = f"/api/v1/namespaces/{self.name}/pods/{pod}/eviction"
         self.kubectl(f"create --raw {path} -f -", text=json.dumps(eviction))
 
-    def hide_exit_statuses(self) -> None:
-        """Shows Tribunal each pod as if the garbage collector had removed its dead containers."""
-        real, wrapper = shutil.which("kubectl"), self.folder / "kubectl"
-        hidden = f'{real} "$@" | sed s/lastState/hidden/'
-        cases = f'*" get pod "*) {hidden} ;; *) exec {real} "$@" ;;'
+    def filter_pods(self, command: str) -> None:
+        """Passes each pod that Tribunal asks for through a command of the shell."""
+        real, wrapper = shutil.which("kubectl"), self.folder / "kubectl.new"
+        cases = f'*" get pod "*) {real} "$@" | {command} ;; *) exec {real} "$@" ;;'
         wrapper.write_text(f'#!/bin/sh\ncase "$*" in {cases} esac\n')
         wrapper.chmod(0o755)
+        wrapper.replace(self.folder / "kubectl")
 
     def create_etcd(self, shares_processes: bool = True) -> None:
         members = "".join(MEMBER.replace("POD", pod) for pod in PODS).replace("SPACE", self.name)

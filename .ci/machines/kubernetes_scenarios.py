@@ -143,12 +143,18 @@ def crash_and_interrupt(lab: Lab) -> None:
 def crash_without_status(lab: Lab) -> None:
     lab.create_etcd()
     lab.await_etcd()
-    lab.hide_exit_statuses()
+    # As if the garbage collector had removed the dead containers.
+    lab.filter_pods("sed s/lastState/hidden/")
     run = lab.run(f"{EXISTING} --time-limit 15s", fault(DELAY, "n1", 0, 5))
     run.await_faults(1)
     lab.shell("db-0", "kill -ABRT $(cat /data/pid)", "etcd")
     run.exits(2, "pod db-0 restarted after an exit that Kubernetes no longer shows")
     lab.run(f"{EXISTING} --time-limit 8s", fault(KILL, "n2", 0, 3)).exits(0)
+    run = lab.run(f"{EXISTING} --time-limit 15s", fault(DELAY, "n1", 0, 5))
+    run.await_faults(1)
+    lab.filter_pods("false")
+    lab.shell("db-2", "kill -ABRT $(cat /data/pid)", "etcd")
+    run.exits(2, "may have restarted: the cluster does not show it")
 
 
 def deletion_during_a_cut(lab: Lab) -> None:

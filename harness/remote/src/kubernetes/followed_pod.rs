@@ -15,13 +15,15 @@ use super::inside::POD_COMMAND;
 use super::kubectl::Kubectl;
 use super::owner::run_name;
 use super::pod::{POLL_INTERVAL, Pod, START_TIMEOUT, Wait, agent_security, text};
-use super::restarts::Restarts;
+use super::restarts::{Doubt, Restarts};
 use crate::channel::Stream;
 use crate::protocol::{Service, receive};
 use crate::{Network, Session};
 
-/// Time limit for the cluster to say why an agent is lost, or whether a container has restarted.
+/// Time limit for the cluster to say why an agent is lost.
 const EXPLANATION_TIMEOUT: Duration = Duration::from_secs(3);
+/// Time limit for the cluster to show a pod at the end of a run.
+const LAST_LOOK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Means by which a run reaches its pods.
 #[derive(Clone)]
@@ -115,8 +117,6 @@ pub(super) struct State {
     /// Time from the latest deletion until the new pod had all faults.
     pub(super) outage: Nanos,
     pub(super) restarts: Restarts,
-    /// Exit status of a crash of the current incarnation.
-    pub(super) crash: Option<i32>,
 }
 
 /// The pod of one node.
@@ -132,7 +132,7 @@ impl FollowedPod {
     pub(super) fn new(access: Access, pod: Pod, session: Session) -> FollowedPod {
         let (name, phase, outage) = (pod.name().into(), Phase::Attached, Nanos::ZERO);
         let restarts = Restarts::since(&pod, &access.container);
-        let state = State { phase, pod, session, deletions: 0, outage, restarts, crash: None };
+        let state = State { phase, pod, session, deletions: 0, outage, restarts };
         FollowedPod { access, name, state: watch::Sender::new(state), hold: Mutex::default() }
     }
 
@@ -153,26 +153,39 @@ impl FollowedPod {
     }
 
     pub(super) fn note_restarts(&self, now: &Pod) {
-        self.state.send_modify(|it| {
-            let crash = it.restarts.note(now, &self.access.container);
-            it.crash = it.crash.or(crash);
-        });
+        self.state.send_modify(|it| it.restarts.note(now, &self.access.container));
     }
 
     /// Looks at the pod a last time, and describes a restart that the run could not handle.
     pub(super) async fn unexplained_restart(&self) -> Option<String> {
         // The reader of the log notices a restart only after a second or more.
-        let now = timeout(EXPLANATION_TIMEOUT, self.access.kubectl.pod(&self.name)).await;
-        if let Ok(Ok(now)) = now {
-            self.note_restarts(&now);
-        }
-        let State { crash, restarts, .. } = &*self.state.borrow();
-        let cause = match crash {
-            Some(code) => format!("exit status {code}"),
-            None if restarts.may_hide_crash() => "an exit that Kubernetes no longer shows".into(),
-            None => return None,
+        let now = self.last_look().await.inspect(|now| self.note_restarts(now));
+        let doubt = self.state.borrow().restarts.doubt();
+        let what = match (doubt, now) {
+            (Some(Doubt::Crash(code)), _) => format!("restarted after exit status {code}"),
+            (Some(Doubt::NoStatus), _) => {
+                "restarted after an exit that Kubernetes no longer shows".into()
+            }
+            (None, None) => "may have restarted: the cluster does not show it".into(),
+            (None, Some(_)) => return None,
         };
-        Some(format!("pod {} restarted after {cause}", self.name))
+        Some(format!("pod {} {what}", self.name))
+    }
+
+    /// The pod as it is now. Asks again after an error, but does not wait for a lost pod.
+    async fn last_look(&self) -> Option<Pod> {
+        let ask = async {
+            loop {
+                match self.access.kubectl.pod(&self.name).await {
+                    Ok(now) => return now,
+                    Err(_) => sleep(POLL_INTERVAL).await,
+                }
+            }
+        };
+        tokio::select! {
+            now = timeout(LAST_LOOK_TIMEOUT, ask) => now.ok(),
+            _ = self.until(&|_| false) => None,
+        }
     }
 
     /// Deletes the pod whenever a fault asks for it, until the agent is lost in another way.
@@ -208,7 +221,10 @@ impl FollowedPod {
         network: &Network,
     ) -> Result<(), ClusterError> {
         self.access.kubectl.call(&["delete", "pod", &self.name, "--wait=false"], &[]).await?;
-        self.state.send_modify(|it| (it.phase, it.deletions) = (Phase::Deleted, it.deletions + 1));
+        self.state.send_modify(|it| {
+            (it.phase, it.deletions) = (Phase::Deleted, it.deletions + 1);
+            it.restarts.note_deletion();
+        });
         let began = Instant::now();
         let pod = self.access.successor(old).await?;
         let (address, session) = (pod.address()?, self.access.add_agent(&pod).await?);
@@ -244,7 +260,9 @@ impl FollowedPod {
             return Err(io::Error::other("its container has no process"));
         }
         *self.hold.lock().await = Some(stream);
-        self.state.send_modify(|it| it.restarts.kills += u64::from(kills));
+        if kills {
+            self.state.send_modify(|it| it.restarts.note_kill(it.pod.uid()));
+        }
         Ok(count)
     }
 

@@ -44,7 +44,7 @@ impl Launcher for PodLauncher {
             let pod = Arc::clone(&self.pod);
             pod.release().await;
             pod.until(&|it| it.phase == Phase::Attached).await.map_err(failed)?;
-            pod.state.send_modify(|it| it.crash = None);
+            pod.state.send_modify(|it| it.restarts.note_launch());
             let (deletions, address) = (pod.state.borrow().deletions, context.addresses.client);
             let node = PodNode { pod: Arc::clone(&pod), address, deletions, is_killed: false };
             if self.reader.is_empty() {
@@ -131,7 +131,7 @@ impl PodNode {
         if self.is_killed {
             return Some(End { code: None, is_killed: true, words: "SIGKILL".into() });
         }
-        let crash = state.crash.map(|code| exit(code, format!("exit status {code}")));
+        let crash = state.restarts.crash.map(|code| exit(code, format!("exit status {code}")));
         (state.deletions > self.deletions).then(|| exit(0, "its deletion".into())).or(crash)
     }
 }

@@ -17,11 +17,31 @@ pub(super) struct Restarts {
     pub(super) count: u64,
     /// Number of kills that faults have sent.
     pub(super) kills: u64,
-    /// Latest counter of the kubelet, by the id of the pod.
-    counters: BTreeMap<String, u64>,
-    /// Number of restarts that are known to follow a SIGKILL.
-    after_sigkill: u64,
-    without_status: u64,
+    /// Exit status of a crash of the current incarnation.
+    pub(super) crash: Option<i32>,
+    /// Whether a kill or a deletion has ended the current incarnation.
+    is_ended_by_fault: bool,
+    /// Cause of the first restart of which the run has not learnt in time.
+    doubt: Option<Doubt>,
+    /// By the id of the pod.
+    pods: BTreeMap<String, Seen>,
+}
+
+#[derive(Default)]
+struct Seen {
+    /// Latest counter of the kubelet.
+    counter: u64,
+    /// Number of kills whose restart has not shown yet.
+    open_kills: u64,
+}
+
+/// Why a restart keeps a run from being *valid*.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Doubt {
+    /// A crash with this exit status, which the history does not have.
+    Crash(i32),
+    /// The exit status is lost, and no kill explains the restart.
+    NoStatus,
 }
 
 fn counter(pod: &Pod, container: &str) -> u64 {
@@ -31,25 +51,48 @@ fn counter(pod: &Pod, container: &str) -> u64 {
 impl Restarts {
     /// Begins to count with this state of the pod.
     pub(super) fn since(pod: &Pod, container: &str) -> Restarts {
-        let counters = BTreeMap::from([(pod.uid().to_owned(), counter(pod, container))]);
-        Restarts { counters, ..Restarts::default() }
+        let seen = Seen { counter: counter(pod, container), open_kills: 0 };
+        Restarts { pods: BTreeMap::from([(pod.uid().to_owned(), seen)]), ..Restarts::default() }
     }
 
-    /// Counts the new restarts of a pod. Returns the exit status if the latest followed a crash.
-    pub(super) fn note(&mut self, pod: &Pod, container: &str) -> Option<i32> {
-        let known = self.counters.entry(pod.uid().to_owned()).or_default();
-        let more = counter(pod, container).checked_sub(*known).filter(|it| *it > 0)?;
-        *known += more;
-        let status = pod.previous_exit(container);
+    /// Notes a kill in the pod with this id. It explains one later restart of that pod.
+    pub(super) fn note_kill(&mut self, uid: &str) {
+        self.kills += 1;
+        self.is_ended_by_fault = true;
+        self.pods.entry(uid.to_owned()).or_default().open_kills += 1;
+    }
+
+    pub(super) const fn note_deletion(&mut self) {
+        self.is_ended_by_fault = true;
+    }
+
+    /// Begins a new incarnation. If a fault ended the last one, nothing has reported its crash.
+    pub(super) fn note_launch(&mut self) {
+        let is_unreported = std::mem::take(&mut self.is_ended_by_fault);
+        let unreported = self.crash.take().filter(|_| is_unreported);
+        self.doubt = self.doubt.or(unreported.map(Doubt::Crash));
+    }
+
+    /// Counts the new restarts of a pod.
+    pub(super) fn note(&mut self, pod: &Pod, container: &str) {
+        let seen = self.pods.entry(pod.uid().to_owned()).or_default();
+        let more = counter(pod, container).saturating_sub(seen.counter);
+        if more == 0 {
+            return;
+        }
+        seen.counter += more;
         self.count += more;
-        self.without_status += more - u64::from(status.is_some());
-        self.after_sigkill += u64::from(status == Some(KILLED));
-        pod.crash(container)
+        let status = pod.previous_exit(container);
+        let without_status = more - u64::from(status.is_some());
+        let kills = seen.open_kills.saturating_sub(u64::from(status == Some(KILLED)));
+        seen.open_kills = kills.saturating_sub(without_status);
+        self.doubt = self.doubt.or((without_status > kills).then_some(Doubt::NoStatus));
+        self.crash = self.crash.or(pod.crash(container));
     }
 
-    /// Whether a restart has no known exit status, and no kill is left to explain it.
-    pub(super) fn may_hide_crash(&self) -> bool {
-        self.without_status > self.kills.saturating_sub(self.after_sigkill)
+    /// Reason against *valid* at the end of the run.
+    pub(super) fn doubt(&self) -> Option<Doubt> {
+        self.crash.map(Doubt::Crash).or(self.doubt)
     }
 }
 
@@ -69,9 +112,10 @@ mod tests {
         json!({"exitCode": code})
     }
 
-    /// A pod that had restarted five times before the run, and then showed these states.
+    /// Pod `a`, which had restarted five times before the run, got kills, and showed these states.
     fn after(kills: u64, states: &[(u64, Value)]) -> Restarts {
-        let mut restarts = Restarts { kills, ..Restarts::since(&pod("a", 5, exit(1)), "db") };
+        let mut restarts = Restarts::since(&pod("a", 5, exit(1)), "db");
+        (0..kills).for_each(|_| restarts.note_kill("a"));
         for (count, end) in states {
             restarts.note(&pod("a", *count, end.clone()), "db");
         }
@@ -82,23 +126,47 @@ mod tests {
     fn a_crash_counts_once_and_only_during_the_run() {
         let mut restarts = after(0, &[]);
         let states = [("a", 5), ("a", 6), ("a", 6), ("b", 0), ("b", 1), ("a", 6)];
-        let crashes = states.map(|(uid, count)| restarts.note(&pod(uid, count, exit(2)), "db"));
+        let crashes = states.map(|(uid, count)| {
+            restarts.note_launch();
+            restarts.note(&pod(uid, count, exit(2)), "db");
+            restarts.crash
+        });
         assert_eq!(crashes, [None, Some(2), None, None, Some(2), None]);
-        assert_eq!((restarts.count, restarts.may_hide_crash()), (2, false));
+        assert_eq!((restarts.count, restarts.doubt()), (2, None));
     }
 
     #[test]
     fn a_restart_without_an_exit_status_may_hide_a_crash() {
         let invented = json!({"exitCode": 137, "reason": "ContainerStatusUnknown"});
         for state in [(6, Value::Null), (6, invented), (7, exit(0))] {
-            assert!(after(0, std::slice::from_ref(&state)).may_hide_crash(), "{state:?}");
+            let doubt = after(0, std::slice::from_ref(&state)).doubt();
+            assert_eq!(doubt, Some(Doubt::NoStatus), "{state:?}");
         }
     }
 
     #[test]
     fn each_kill_explains_one_restart() {
-        assert!(!after(1, &[(6, Value::Null)]).may_hide_crash());
-        assert!(!after(2, &[(7, exit(137))]).may_hide_crash());
-        assert!(after(1, &[(6, exit(137)), (7, Value::Null)]).may_hide_crash());
+        assert_eq!(after(1, &[(6, Value::Null)]).doubt(), None);
+        assert_eq!(after(2, &[(7, exit(137))]).doubt(), None);
+        assert_eq!(after(1, &[(6, exit(137)), (7, Value::Null)]).doubt(), Some(Doubt::NoStatus));
+    }
+
+    #[test]
+    fn a_kill_explains_no_earlier_restart_and_no_other_pod() {
+        let mut earlier = after(0, &[(6, Value::Null)]);
+        earlier.note_kill("a");
+        let mut replaced = after(1, &[]);
+        replaced.note(&pod("b", 1, Value::Null), "db");
+        assert_eq!([earlier.doubt(), replaced.doubt()], [Some(Doubt::NoStatus); 2]);
+    }
+
+    #[test]
+    fn a_crash_that_shows_during_a_fault_is_not_forgotten() {
+        let mut deleted = after(0, &[(6, exit(134))]);
+        deleted.note_deletion();
+        for mut restarts in [after(1, &[(6, exit(134))]), deleted] {
+            restarts.note_launch();
+            assert_eq!((restarts.crash, restarts.doubt()), (None, Some(Doubt::Crash(134))));
+        }
     }
 }
