@@ -35,7 +35,7 @@ struct Seen {
     open_kills: u64,
 }
 
-/// Why a restart keeps a run from being *valid*.
+/// Reason for which a restart keeps a run from being *valid*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Doubt {
     /// A crash with this exit status, which the history does not have.
