@@ -157,6 +157,37 @@ def crash_without_status(lab: Lab) -> None:
     run.exits(2, "may have restarted: the cluster does not show it")
 
 
+def crash_without_restart(lab: Lab) -> None:
+    """After two crashes, the kubelet delays the next restart for longer than the run lasts."""
+    lab.create_etcd()
+
+    def crash() -> None:
+        lab.shell("db-0", "kill -ABRT $(cat /data/pid)", "etcd")
+
+    count = "jsonpath={.status.containerStatuses[0].restartCount}"
+    for restarts in 1, 2:
+        lab.await_etcd()
+        crash()
+        lab.kubectl(f"wait pod/db-0 --for {count}={restarts} --timeout 60s")
+        lab.kubectl("wait pod/db-0 --for condition=Ready --timeout 60s")
+    run = lab.run(f"{EXISTING} --time-limit 6s --recovery-limit 5s", fault(DELAY, "n2", 0, 2))
+    run.await_faults(1)
+    crash()
+    run.exits(1, "pod db-0 ended with exit status 2")
+
+
+def restart_before_deletion(lab: Lab) -> None:
+    lab.create_etcd()
+    lab.await_etcd()
+    faults = fault(DELAY, "n2", 0, 2), fault(DELETE, "n1", 4, 3)
+    run = lab.run(f"{EXISTING} --time-limit 25s", *faults)
+    run.await_faults(1)
+    # Only the next answer has the restart, as if it came just before the deletion.
+    restart = """sed 's/"restartCount": 0/"restartCount": 1/'"""
+    lab.filter_pods(f"if mkdir {lab.folder}/asked 2>/dev/null; then {restart}; else cat; fi")
+    run.exits(2, "pod db-0 restarted after an exit that Kubernetes no longer shows")
+
+
 def deletion_during_a_cut(lab: Lab) -> None:
     lab.create_etcd(shares_processes=False)
     lab.await_etcd()
@@ -312,6 +343,7 @@ def bad_existing_pods(lab: Lab) -> None:
 
 SCENARIOS = [short, new_pods, clocks_and_disks, existing_pods, kills_last, deletion_during_a_cut]
 SCENARIOS += [guards, bad_input, bad_existing_pods, crash_and_interrupt, crash_without_status]
+SCENARIOS += [crash_without_restart, restart_before_deletion]
 SCENARIOS += [deletion_during_outages, losses_in_existing_pods, losses_in_new_pods]
 
 run_scenarios(WORK, SCENARIOS, CHOICE)

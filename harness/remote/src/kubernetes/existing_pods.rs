@@ -125,8 +125,8 @@ impl Provider for ExistingPods {
         let pods: Vec<_> = self.pods.iter().map(|it| it.state.borrow().pod.clone()).collect();
         let mut facts = self.access.kubectl.facts(&pods);
         for state in self.pods.iter().map(|it| it.state.borrow()) {
-            if let Restarts { count: count @ 1.., kills, .. } = state.restarts {
-                let count = format!("{count}, of which kills explain {}", kills.min(count));
+            if let Restarts { count: count @ 1.., killed, .. } = state.restarts {
+                let count = format!("{count}, of which kills explain {killed}");
                 facts.push((format!("restarts in {}", state.pod.name()), count));
             }
         }
@@ -137,7 +137,7 @@ impl Provider for ExistingPods {
         Box::pin(async {
             let restarts = join_all(self.pods.iter().map(|it| it.unexplained_restart())).await;
             let gate = |figure| {
-                let remedy = "look for a crash in the node's log, and run again";
+                let remedy = "look for a crash in the pod's log and events, and run again";
                 GateKind::Other("every restart explained".into()).check(false, figure, remedy)
             };
             restarts.into_iter().flatten().take(1).map(gate).collect()

@@ -22,8 +22,8 @@ use crate::{Network, Session};
 
 /// Time limit for the cluster to say why an agent is lost.
 const EXPLANATION_TIMEOUT: Duration = Duration::from_secs(3);
-/// Time limit for the cluster to show a pod at the end of a run.
-const LAST_LOOK_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time limit for the cluster to show a pod before its deletion, and at the end of a run.
+const LOOK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Means by which a run reaches its pods.
 #[derive(Clone)]
@@ -158,22 +158,18 @@ impl FollowedPod {
 
     /// Looks at the pod a last time, and describes a restart that the run could not handle.
     pub(super) async fn unexplained_restart(&self) -> Option<String> {
-        // The reader of the log notices a restart only after a second or more.
-        let now = self.last_look().await.inspect(|now| self.note_restarts(now));
-        let doubt = self.state.borrow().restarts.doubt();
-        let what = match (doubt, now) {
-            (Some(Doubt::Crash(code)), _) => format!("restarted after exit status {code}"),
-            (Some(Doubt::NoStatus), _) => {
-                "restarted after an exit that Kubernetes no longer shows".into()
-            }
-            (None, None) => "may have restarted: the cluster does not show it".into(),
-            (None, Some(_)) => return None,
+        self.look().await;
+        let what = match self.state.borrow().restarts.doubt()? {
+            Doubt::Crash(code) => format!("ended with exit status {code}"),
+            Doubt::NoStatus => "restarted after an exit that Kubernetes no longer shows".into(),
+            Doubt::NotShown => "may have restarted: the cluster does not show it".into(),
         };
         Some(format!("pod {} {what}", self.name))
     }
 
-    /// The pod as it is now. Asks again after an error, but does not wait for a lost pod.
-    async fn last_look(&self) -> Option<Pod> {
+    /// Notes the restarts until now, which the reader of the log sees only after a second or more.
+    /// Asks again after an error, but does not wait for a lost pod.
+    async fn look(&self) {
         let ask = async {
             loop {
                 match self.access.kubectl.pod(&self.name).await {
@@ -182,9 +178,13 @@ impl FollowedPod {
                 }
             }
         };
-        tokio::select! {
-            now = timeout(LAST_LOOK_TIMEOUT, ask) => now.ok(),
+        let now = tokio::select! {
+            now = timeout(LOOK_TIMEOUT, ask) => now.ok(),
             _ = self.until(&|_| false) => None,
+        };
+        match now {
+            Some(now) => self.note_restarts(&now),
+            None => self.state.send_modify(|it| it.restarts.note_failed_look()),
         }
     }
 
@@ -220,6 +220,7 @@ impl FollowedPod {
         node: NodeId,
         network: &Network,
     ) -> Result<(), ClusterError> {
+        self.look().await;
         self.access.kubectl.call(&["delete", "pod", &self.name, "--wait=false"], &[]).await?;
         self.state.send_modify(|it| {
             (it.phase, it.deletions) = (Phase::Deleted, it.deletions + 1);

@@ -25,6 +25,15 @@ const GROWTH_EVENTS: [&str; 2] = ["TriggeredScaleUp", "Nominated"];
 #[derive(Clone)]
 pub(super) struct Pod(pub(super) Value);
 
+/// End of a container's process.
+#[derive(Clone, Copy)]
+pub(super) struct Exit {
+    /// Number of the container's exits in its pod, up to this one.
+    pub(super) number: u64,
+    /// Exit status, if the cluster still knows it.
+    pub(super) status: Option<i64>,
+}
+
 /// Text at a JSON pointer; empty if there is none.
 pub(super) fn text<'a>(value: &'a Value, pointer: &str) -> &'a str {
     value.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
@@ -70,18 +79,37 @@ impl Pod {
         all.find(|it| it["name"] == name).unwrap_or(&Value::Null)
     }
 
-    /// Exit status of the container's previous start, if the cluster still knows it.
-    pub(super) fn previous_exit(&self, name: &str) -> Option<i64> {
-        let end = &self.status(name)["lastState"]["terminated"];
-        // The kubelet invents a status for a container that it cannot find.
-        end["exitCode"].as_i64().filter(|_| end["reason"] != "ContainerStatusUnknown")
+    /// The latest exits of a container, the older first.
+    ///
+    /// The kubelet counts an exit only when it restarts the container, up to five minutes later.
+    pub(super) fn exits(&self, name: &str) -> Vec<Exit> {
+        let status = self.status(name);
+        let restarts = status["restartCount"].as_u64().unwrap_or(0);
+        let (now, last) = (&status["state"]["terminated"], &status["lastState"]["terminated"]);
+        // If the kubelet cannot find a container, it invents a status and counts the exit at once.
+        let is_invented = |end: &Value| end["reason"] == "ContainerStatusUnknown";
+        if is_invented(now) {
+            return vec![Exit { number: restarts, status: None }];
+        }
+        // While a restart is delayed, the last state is that of the current container.
+        let is_delayed =
+            last["containerID"].is_string() && last["containerID"] == status["containerID"];
+        let (previous, current) = if is_delayed { (&Value::Null, last) } else { (last, now) };
+        let exit = |number, end: &Value| Exit {
+            number,
+            status: end["exitCode"].as_i64().filter(|_| !is_invented(end)),
+        };
+        // The kubelet itself ends the containers of a pod that it removes.
+        let has_ended = current.is_object() && self.removal().is_none();
+        let current = has_ended.then(|| exit(restarts + 1, current));
+        [exit(restarts, previous)].into_iter().chain(current).collect()
     }
 
-    /// That exit status, if it was certainly a crash. A cut or a pause can fail a probe, and the
-    /// kubelet's SIGTERM may then cause any ordinary status.
-    pub(super) fn crash(&self, name: &str) -> Option<i32> {
+    /// The status of an exit, if it was certainly a crash. A cut or a pause can fail a probe, and
+    /// the kubelet's SIGTERM may then cause any ordinary status.
+    pub(super) fn crash(&self, name: &str, exit: Exit) -> Option<i32> {
         use libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
-        let code = self.previous_exit(name)? as u8;
+        let code = exit.status? as u8;
         let is_probed =
             ["livenessProbe", "startupProbe"].iter().any(|it| self.container(name)[it].is_object());
         let is_fault =
@@ -276,10 +304,9 @@ mod tests {
 
     #[test]
     fn an_end_that_the_kubelet_may_have_caused_is_no_crash() {
-        let crash = |probe: &str, code: i32| {
-            let status = json!({"name": "a", "lastState": {"terminated": {"exitCode": code}}});
+        let crash = |probe: &str, code: i64| {
             let spec = json!({"containers": [{"name": "a", probe: {}}]});
-            Pod(json!({"spec": spec, "status": {"containerStatuses": [status]}})).crash("a")
+            Pod(json!({"spec": spec})).crash("a", Exit { number: 1, status: Some(code) })
         };
         assert_eq!([1, 139].map(|code| crash("livenessProbe", code)), [None, Some(139)]);
         assert_eq!([1, 137, 143].map(|code| crash("readinessProbe", code)), [Some(1), None, None]);

@@ -38,9 +38,9 @@ pub(super) async fn read_log(
         (pod, tail) = loop {
             sleep(RESTART_INTERVAL).await;
             let Ok(now) = kubectl.pod(&followed.name).await else { continue };
+            followed.note_restarts(&now);
             let [old, new] = [&pod, &now].map(|it| it.status(container));
             if !["", text(old, "/containerID")].contains(&text(new, "/containerID")) {
-                followed.note_restarts(&now);
                 break (now, "--tail=-1");
             }
             // Only the connection has ended.

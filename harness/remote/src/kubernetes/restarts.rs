@@ -15,8 +15,8 @@ const KILLED: i64 = 128 + libc::SIGKILL as i64;
 pub(super) struct Restarts {
     /// Number of restarts.
     pub(super) count: u64,
-    /// Number of kills that faults have sent.
-    pub(super) kills: u64,
+    /// Number of those that kills explain.
+    pub(super) killed: u64,
     /// Exit status of a crash of the current incarnation.
     pub(super) crash: Option<i32>,
     /// Whether a kill or a deletion has ended the current incarnation.
@@ -29,8 +29,8 @@ pub(super) struct Restarts {
 
 #[derive(Default)]
 struct Seen {
-    /// Latest counter of the kubelet.
-    counter: u64,
+    /// Number of the container's exits, with those before the run.
+    exits: u64,
     /// Number of kills whose restart has not shown yet.
     open_kills: u64,
 }
@@ -42,22 +42,20 @@ pub(super) enum Doubt {
     Crash(i32),
     /// The exit status is lost, and no kill explains the restart.
     NoStatus,
-}
-
-fn counter(pod: &Pod, container: &str) -> u64 {
-    pod.status(container)["restartCount"].as_u64().unwrap_or(0)
+    /// The cluster did not show the pod when the run had to look at it.
+    NotShown,
 }
 
 impl Restarts {
     /// Begins to count with this state of the pod.
     pub(super) fn since(pod: &Pod, container: &str) -> Restarts {
-        let seen = Seen { counter: counter(pod, container), open_kills: 0 };
+        let exits = pod.exits(container).last().map_or(0, |it| it.number);
+        let seen = Seen { exits, open_kills: 0 };
         Restarts { pods: BTreeMap::from([(pod.uid().to_owned(), seen)]), ..Restarts::default() }
     }
 
     /// Notes a kill in the pod with this id. It explains one later restart of that pod.
     pub(super) fn note_kill(&mut self, uid: &str) {
-        self.kills += 1;
         self.is_ended_by_fault = true;
         self.pods.entry(uid.to_owned()).or_default().open_kills += 1;
     }
@@ -73,21 +71,29 @@ impl Restarts {
         self.doubt = self.doubt.or(unreported.map(Doubt::Crash));
     }
 
-    /// Counts the new restarts of a pod.
+    /// Notes that the cluster did not show the pod before its deletion or at the end of the run.
+    pub(super) fn note_failed_look(&mut self) {
+        self.doubt = self.doubt.or(Some(Doubt::NotShown));
+    }
+
+    /// Counts the new restarts of a pod, with one that the kubelet still delays.
     pub(super) fn note(&mut self, pod: &Pod, container: &str) {
         let seen = self.pods.entry(pod.uid().to_owned()).or_default();
-        let more = counter(pod, container).saturating_sub(seen.counter);
-        if more == 0 {
-            return;
+        for exit in pod.exits(container) {
+            let more = exit.number.saturating_sub(seen.exits);
+            if more == 0 {
+                continue;
+            }
+            let without_status = more - u64::from(exit.status.is_some());
+            let maybe_killed = without_status + u64::from(exit.status == Some(KILLED));
+            let killed = maybe_killed.min(seen.open_kills);
+            (seen.exits, seen.open_kills) = (exit.number, seen.open_kills - killed);
+            (self.count, self.killed) = (self.count + more, self.killed + killed);
+            if without_status > 0 && killed < maybe_killed {
+                self.doubt = self.doubt.or(Some(Doubt::NoStatus));
+            }
+            self.crash = self.crash.or(pod.crash(container, exit));
         }
-        seen.counter += more;
-        self.count += more;
-        let status = pod.previous_exit(container);
-        let without_status = more - u64::from(status.is_some());
-        let kills = seen.open_kills.saturating_sub(u64::from(status == Some(KILLED)));
-        seen.open_kills = kills.saturating_sub(without_status);
-        self.doubt = self.doubt.or((without_status > kills).then_some(Doubt::NoStatus));
-        self.crash = self.crash.or(pod.crash(container));
     }
 
     /// Reason against *valid* at the end of the run.
@@ -135,6 +141,43 @@ mod tests {
         assert_eq!((restarts.count, restarts.doubt()), (2, None));
     }
 
+    /// States of pod `a` from its sixth exit until the restart, as the kubelet shows them.
+    fn until_restart(code: i32) -> [Pod; 4] {
+        let end = |id, code| json!({"terminated": {"containerID": id, "exitCode": code}});
+        [
+            (5, "old", end("old", code), end("older", 1)),
+            (5, "old", json!({"waiting": {"reason": "CrashLoopBackOff"}}), end("old", code)),
+            (6, "new", json!({"waiting": {}}), end("old", code)),
+            (6, "new", json!({"running": {}}), end("old", code)),
+        ]
+        .map(|(restarts, id, state, last)| {
+            let status = json!({"name": "db", "restartCount": restarts, "containerID": id,
+                "state": state, "lastState": last});
+            Pod(json!({"metadata": {"uid": "a"}, "status": {"containerStatuses": [status]}}))
+        })
+    }
+
+    #[test]
+    fn a_crash_counts_once_without_a_wait_for_its_restart() {
+        let states = until_restart(134);
+        for first in 0..states.len() {
+            let mut restarts = after(0, &[]);
+            restarts.note(&states[first], "db");
+            assert_eq!(restarts.crash, Some(134), "{first}");
+            restarts.note_launch();
+            states[first..].iter().for_each(|pod| restarts.note(pod, "db"));
+            assert_eq!((restarts.count, restarts.doubt()), (1, None), "{first}");
+        }
+    }
+
+    #[test]
+    fn an_exit_in_a_deleted_pod_is_no_crash() {
+        let (mut restarts, [mut pod, ..]) = (after(0, &[]), until_restart(1));
+        pod.0["metadata"]["deletionTimestamp"] = json!("2020-01-01T00:00:00Z");
+        restarts.note(&pod, "db");
+        assert_eq!((restarts.count, restarts.doubt()), (0, None));
+    }
+
     #[test]
     fn a_restart_without_an_exit_status_may_hide_a_crash() {
         let invented = json!({"exitCode": 137, "reason": "ContainerStatusUnknown"});
@@ -145,9 +188,19 @@ mod tests {
     }
 
     #[test]
+    fn a_lost_container_does_not_inherit_an_older_crash() {
+        let (mut restarts, mut pod) = (after(1, &[]), pod("a", 6, exit(1)));
+        let invented = json!({"exitCode": 137, "reason": "ContainerStatusUnknown"});
+        pod.0["status"]["containerStatuses"][0]["state"] = json!({"terminated": invented});
+        restarts.note(&pod, "db");
+        assert_eq!((restarts.count, restarts.doubt()), (1, None));
+    }
+
+    #[test]
     fn each_kill_explains_one_restart() {
         assert_eq!(after(1, &[(6, Value::Null)]).doubt(), None);
-        assert_eq!(after(2, &[(7, exit(137))]).doubt(), None);
+        let twice = after(2, &[(7, exit(137))]);
+        assert_eq!((twice.killed, twice.doubt()), (2, None));
         assert_eq!(after(1, &[(6, exit(137)), (7, Value::Null)]).doubt(), Some(Doubt::NoStatus));
     }
 
@@ -158,6 +211,7 @@ mod tests {
         let mut replaced = after(1, &[]);
         replaced.note(&pod("b", 1, Value::Null), "db");
         assert_eq!([earlier.doubt(), replaced.doubt()], [Some(Doubt::NoStatus); 2]);
+        assert_eq!([earlier.killed, replaced.killed], [0, 0]);
     }
 
     #[test]
