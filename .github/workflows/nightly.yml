@@ -177,12 +177,13 @@ jobs:
           - etcd-lock
           - etcd-lock-update
           - consul-stale-read
-          - mongodb-rollback
           - redis-failover
         cluster: [namespace]
         # The other rows need Debian's suites.
         include:
           - { row: etcd-10219, cluster: virtual }
+          # A live run can take two minutes, which is all the time for shrinking.
+          - { row: mongodb-rollback, cluster: virtual }
           # No hunt in its control, which also fails after a kill and a power cut: https://github.com/valkey-io/valkey/issues/1148
           - { row: redis-10737, cluster: virtual, flags: --only=bugs }
     steps:
