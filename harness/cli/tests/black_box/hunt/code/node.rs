@@ -60,11 +60,28 @@ std::arch::global_asm!(
     ".size first_name, 16; .size second_name, 16",
 );
 
-/// Ends the process if it finds the lock taken for a long real time.
-fn spin() {
+fn stays_locked(looks: u64) -> bool {
+    (0..looks).all(|_| IS_LOCKED.load(Ordering::SeqCst))
+}
+
+/// Number of looks at the lock that this processor makes in a second. It needs a real clock.
+fn looks_per_second() -> u64 {
+    const LOOKS: u64 = 100_000;
+    IS_LOCKED.store(true, Ordering::SeqCst);
+    let time = |_| {
+        let began = Instant::now();
+        assert!(stays_locked(LOOKS));
+        began.elapsed()
+    };
+    // Other processes may interrupt most tries.
+    (LOOKS as f64 / (0..100).map(time).min().unwrap().as_secs_f64()) as u64
+}
+
+/// Ends the process if it finds the lock taken this often in a row.
+fn spin(looks: u64) {
     loop {
         std::thread::sleep(Duration::from_millis(1));
-        if (0..200_000_000).all(|_| IS_LOCKED.load(Ordering::SeqCst)) {
+        if stays_locked(looks) {
             std::process::abort();
         }
     }
@@ -133,7 +150,11 @@ fn main() {
                 }
             });
         }
-        "has-a-bounded-lock" => _ = std::thread::spawn(spin),
+        "measures-its-lock" => return println!("{}", looks_per_second()),
+        _ if let Some(looks) = habit.strip_prefix("has-a-bounded-lock ") => {
+            let looks = looks.parse().unwrap();
+            std::thread::spawn(move || spin(looks));
+        }
         "has-a-watchdog" => _ = std::thread::spawn(watch),
         "uses-signals" => unsafe {
             signal(SIGTRAP, ignore);
