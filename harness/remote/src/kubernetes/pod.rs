@@ -34,6 +34,15 @@ pub(super) struct Exit {
     pub(super) status: Option<i64>,
 }
 
+impl Exit {
+    /// Whether a signal that the kubelet never sends, such as SIGSEGV, ended the process.
+    fn is_by_defect(self) -> bool {
+        use libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
+        let signal = self.status.map(|it| i32::from(it as u8) - 128);
+        matches!(signal, Some(SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV))
+    }
+}
+
 /// Text at a JSON pointer; empty if there is none.
 pub(super) fn text<'a>(value: &'a Value, pointer: &str) -> &'a str {
     value.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
@@ -99,22 +108,19 @@ impl Pod {
             number,
             status: end["exitCode"].as_i64().filter(|_| !is_invented(end)),
         };
+        let current = current.is_object().then(|| exit(restarts + 1, current));
         // The kubelet itself ends the containers of a pod that it removes.
-        let has_ended = current.is_object() && self.removal().is_none();
-        let current = has_ended.then(|| exit(restarts + 1, current));
+        let current = current.filter(|it| self.removal().is_none() || it.is_by_defect());
         [exit(restarts, previous)].into_iter().chain(current).collect()
     }
 
     /// The status of an exit, if it was certainly a crash. A cut or a pause can fail a probe, and
     /// the kubelet's SIGTERM may then cause any ordinary status.
     pub(super) fn crash(&self, name: &str, exit: Exit) -> Option<i32> {
-        use libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
         let code = exit.status? as u8;
         let is_probed =
             ["livenessProbe", "startupProbe"].iter().any(|it| self.container(name)[it].is_object());
-        let is_fault =
-            matches!(i32::from(code) - 128, SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV);
-        (is_fault || !is_probed && (1..128).contains(&code)).then_some(code.into())
+        (exit.is_by_defect() || !is_probed && (1..128).contains(&code)).then_some(code.into())
     }
 
     fn statuses(&self) -> Vec<&Value> {

@@ -171,11 +171,16 @@ mod tests {
     }
 
     #[test]
-    fn an_exit_in_a_deleted_pod_is_no_crash() {
-        let (mut restarts, [mut pod, ..]) = (after(0, &[]), until_restart(1));
-        pod.0["metadata"]["deletionTimestamp"] = json!("2020-01-01T00:00:00Z");
-        restarts.note(&pod, "db");
-        assert_eq!((restarts.count, restarts.doubt()), (0, None));
+    fn only_a_signal_of_a_defect_is_a_crash_in_a_deleted_pod() {
+        let doubts = [1, 137, 143, 139].map(|code| {
+            let (mut restarts, [mut pod, ..]) = (after(0, &[]), until_restart(code));
+            pod.0["metadata"]["deletionTimestamp"] = json!("2020-01-01T00:00:00Z");
+            restarts.note_deletion();
+            restarts.note(&pod, "db");
+            restarts.note_launch();
+            (restarts.count, restarts.doubt())
+        });
+        assert_eq!(doubts, [(0, None), (0, None), (0, None), (1, Some(Doubt::Crash(139)))]);
     }
 
     #[test]
