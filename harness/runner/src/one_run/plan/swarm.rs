@@ -11,6 +11,9 @@ use tribunal_nemesis::{NEMESES, NemesisInfo, SupportedOn};
 use crate::one_run::clusters::{NAMESPACE, SIM, VIRTUAL};
 use crate::one_run::system::SystemUnderTest;
 
+/// Nemeses that need two nodes, although their families do not.
+const NEED_PEERS: [&str; 2] = ["leader-kill-cycle", "swap-disks"];
+
 /// Settings and options of one run, in the form of flags.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DrawnSettings {
@@ -49,7 +52,11 @@ impl DrawnSettings {
             }
             _ => it.reach() != SupportedOn::Simulated || it.is_also_for_programs(),
         };
-        drawn.settings.insert("nemesis", nemesis(&mut of("nemesis"), &claim, &is_possible));
+        let mut names = nemeses(&mut of("nemesis"), &claim, &is_possible);
+        // They are removed after the draw, so that each seed keeps its other nemeses.
+        names.retain(|it| max > 1 || !NEED_PEERS.contains(it));
+        let names = if names.is_empty() { "none".to_owned() } else { names.join(",") };
+        drawn.settings.insert("nemesis", names);
         drawn.overlap = of("overlap").chance(1, 2);
         let millis = of("interval").pick(&[0, 500, 1_000, 2_000, 4_000]).copied();
         drawn.interval = millis.filter(|millis| *millis > 0).map(Nanos::from_millis);
@@ -96,11 +103,11 @@ impl DrawnSettings {
 }
 
 /// Draws one to five nemeses that the system claims to survive.
-fn nemesis(
+fn nemeses(
     random: &mut Random,
     claim: &Claim,
     is_possible: &dyn Fn(&NemesisInfo) -> bool,
-) -> String {
+) -> Vec<&'static str> {
     let claimed = |family: FaultFamily| claim.rungs.iter().any(|it| it.faults.contains(&family));
     let mut names: Vec<&str> = NEMESES
         .iter()
@@ -113,7 +120,7 @@ fn nemesis(
     let count = if most == 0 { 0 } else { random.between(1, most) };
     names.truncate(count as usize);
     names.sort();
-    if names.is_empty() { "none".to_owned() } else { names.join(",") }
+    names
 }
 
 /// Whether swarms draw this nemesis. A variant, which has a colon in its name, is drawn only if
@@ -158,6 +165,18 @@ mod tests {
         let sizes: BTreeSet<_> =
             (0..200).filter_map(|seed| raft(seed).setting("nodes").map(str::to_owned)).collect();
         assert_eq!(sizes.len(), 5);
+    }
+
+    #[test]
+    fn only_several_nodes_get_nemeses_that_need_peers() {
+        let drawn = |system, name| {
+            let system = tribunal_systems::find(system).unwrap();
+            let mut all = (0..200).map(|it| DrawnSettings::new(Seed(it), system, "register", SIM));
+            all.any(|it| it.setting("nemesis").unwrap().contains(name))
+        };
+        for name in ["leader-kill-cycle", "swap-disks"] {
+            assert_eq!([drawn("single", name), drawn("raft", name)], [false, true], "{name}");
+        }
     }
 
     #[test]
