@@ -1,5 +1,6 @@
 """Runs Tribunal for one cell, and stalls it if the cell says so."""
 
+import json
 import os
 import shlex
 import shutil
@@ -19,6 +20,7 @@ from server import uptime
 # All in seconds. Tribunal counts a delay of 0.25 s as a stall, and looks for one every 0.1 s.
 STALL = 0.45
 POLL_INTERVAL = 0.05
+UPTIME_STEP = 0.01
 COMMAND_TIMEOUT = 240
 CLEAN_UP_TIMEOUT = 20
 ATTEMPTS_MAX = 4
@@ -83,13 +85,27 @@ def started(command: list[str], folder: Path, name: str) -> Iterator[subprocess.
             child.wait()
 
 
+def delayed_runs(folder: Path) -> set[str]:
+    """Names of the stored runs in which a disturbing fault took `MARGIN` or more to install."""
+
+    def is_delayed(line: str) -> bool:
+        fault = json.loads(line)
+        if fault["planned"]["family"] == "kill" or not fault.get("installed"):
+            return False
+        return bool(fault["installed"] - fault["begun"] >= (MARGIN - UPTIME_STEP) * 1e9)
+
+    # A command that was killed may have left half a line.
+    files = {it.parent.name: it.read_text().split("\n")[:-1] for it in folder.rglob("faults.jsonl")}
+    return {name for name, lines in files.items() if any(map(is_delayed, lines))}
+
+
 def execute(program: Path, cell: Cell, folder: Path, seed: int, stretch: int = 1) -> Outcome:
     command = [str(program), *prepare(cell, folder, seed, stretch)]
     record = Record(folder / LOG)
     with started(command, folder, f"{cell.command.value}.txt") as child:
         code = watch(child, cell, record)
     record.update()
-    return Outcome(code, record.runs)
+    return Outcome(code, record.runs, delayed_runs(folder))
 
 
 def run_cell(program: Path, cell: Cell, output: Path, seed: int) -> dict[Cell, Outcome]:

@@ -29,6 +29,8 @@ class Outcome:
     # `None` if the command did not end in time.
     code: int | None
     runs: list[Run]
+    # Runs in which a pause or a jump of the clocks reached the nodes long after its beginning.
+    delayed: set[str]
 
 
 @dataclass(frozen=True)
@@ -97,7 +99,9 @@ def broken_alone(cell: Cell, outcome: Outcome) -> Rule | None:
     if code == UNKNOWN and has_violation and was_repeated_in_vain(cell, runs):
         return Rule.UNTESTED
     if code == UNKNOWN and has_violation and is_inexcusable(cell, runs):
-        return Rule.EXCUSED
+        # The servers' log cannot tell whether the defect came before a delayed fault began.
+        timely = [run for run in runs if run.name not in outcome.delayed]
+        return Rule.EXCUSED if is_inexcusable(cell, timely) else Rule.UNTESTED
     if code == UNKNOWN and cell.disturbance is Disturbance.NONE:
         return Rule.DOUBTED
     return None
