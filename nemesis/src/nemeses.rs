@@ -40,6 +40,14 @@ impl NemesisInfo {
         matches!(targets, Some(TargetChoice::All | TargetChoice::MajorityWithLeader))
     }
 
+    /// Whether some of its faults have no effect on a cluster of one node.
+    #[doc(hidden)]
+    pub const fn needs_peers(&self) -> bool {
+        use FaultTemplate::{Disk, LeaderKillCycle};
+        matches!(self.family, FaultFamily::Partition | FaultFamily::Packet)
+            || matches!(self.template, LeaderKillCycle | Disk(Some(DiskForm::Swap)))
+    }
+
     /// Clusters that support the nemesis.
     pub const fn reach(&self) -> SupportedOn {
         self.template.reach()

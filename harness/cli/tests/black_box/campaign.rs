@@ -88,18 +88,19 @@ fn a_campaign_has_one_result_for_all_combinations() {
 }
 
 #[test]
-fn a_single_node_gets_no_faults_of_links() {
+fn a_single_node_gets_no_faults_that_need_peers() {
     const FAULTS: &str = r#"
 name = "links"
 [[matrix]]
 systems = ["single"]
-nemeses = ["none", "partition", "leader-kill-cycle"]
+nemeses = ["none", "partition", "leader-kill-cycle", "swap-disks"]
 clusters = ["sim"]
 "#;
     campaign(&Tribunal::new(), FAULTS, &["--dry-run"])
         .exits(0)
-        .prints("nemesis 'partition' needs links between nodes")
-        .prints("nemesis 'leader-kill-cycle' needs links between nodes");
+        .prints("nemesis 'partition' needs more than one node")
+        .prints("nemesis 'leader-kill-cycle' needs more than one node")
+        .prints("nemesis 'swap-disks' needs more than one node");
 }
 
 #[test]

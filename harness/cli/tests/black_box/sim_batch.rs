@@ -115,6 +115,12 @@ fn the_plan_contains_the_swarms_settings_and_the_flags() {
 }
 
 #[test]
+fn a_swarm_on_one_node_draws_only_possible_faults() {
+    let args = with(&["--swarm", "--nodes", "1", "--seed", "1", "--runs", "20", "--keep-going"]);
+    Tribunal::new().call(&args).exits(0);
+}
+
+#[test]
 fn invalid_options_are_refused() {
     let tribunal = Tribunal::new();
     let call = tribunal.call(&with(&["--runs", "2", "--jobs", "0"]));

@@ -141,6 +141,9 @@ pub(crate) fn prepare_from(
     sources.drawn =
         settings.swarm.then(|| DrawnSettings::new(seed, system, workload.name, cluster.name));
     let mut plan = numbers::numbers(&mut sources, system, seed, sites::node_count(&sites))?;
+    if let Some(drawn) = &mut sources.drawn {
+        drawn.fit_to(plan.nodes);
+    }
     plan.cluster = cluster.name.into();
     plan.system = system.name().into();
     plan.system_digest = system.programs().and_then(Foreign::digest);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::{BugInfo, Digest, FaultFamily, Plan, Status};
+use tribunal_history::{BugInfo, Digest, Plan, Status};
 use tribunal_nemesis::SupportedOn;
 use tribunal_reports::CombinationName;
 use tribunal_systems::{SYSTEMS, System};
@@ -293,15 +293,9 @@ fn check(words: &[String]) -> Result<PreparedTest, Failure> {
         if !is_supported {
             return refuse(format!("nemesis '{}' needs {}", nemesis.name, nemesis.remark()));
         }
-        if plan.nodes == 1 && matches!(nemesis.family, FaultFamily::Partition | FaultFamily::Packet)
-        {
-            return refuse(format!("nemesis '{}' needs links between nodes", nemesis.name));
+        if plan.nodes == 1 && nemesis.needs_peers() {
+            return refuse(format!("nemesis '{}' needs more than one node", nemesis.name));
         }
-    }
-    // A nemesis of another family can cut links too, as `leader-kill-cycle` does.
-    let mut planned = plan.schedule.faults.iter();
-    if plan.nodes == 1 && planned.any(|fault| fault.family == FaultFamily::Partition) {
-        return refuse(format!("nemesis '{}' needs links between nodes", plan.nemesis));
     }
     if let Some(program) = prepared.missing_program(&prepared.test().own_faults()) {
         return refuse(format!("system '{}' needs the program '{program}'", plan.system));

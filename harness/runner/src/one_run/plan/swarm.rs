@@ -11,14 +11,12 @@ use tribunal_nemesis::{NEMESES, NemesisInfo, SupportedOn};
 use crate::one_run::clusters::{NAMESPACE, SIM, VIRTUAL};
 use crate::one_run::system::SystemUnderTest;
 
-/// Nemeses that need two nodes, although their families do not.
-const NEED_PEERS: [&str; 2] = ["leader-kill-cycle", "swap-disks"];
-
 /// Settings and options of one run, in the form of flags.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DrawnSettings {
     settings: BTreeMap<&'static str, String>,
     options: BTreeMap<&'static str, String>,
+    nemeses: Vec<&'static NemesisInfo>,
     /// Whether faults overlap.
     pub overlap: bool,
     /// Interval of the fault schedule, unless it is the default.
@@ -52,11 +50,7 @@ impl DrawnSettings {
             }
             _ => it.reach() != SupportedOn::Simulated || it.is_also_for_programs(),
         };
-        let mut names = nemeses(&mut of("nemesis"), &claim, &is_possible);
-        // They are removed after the draw, so that each seed keeps its other nemeses.
-        names.retain(|it| max > 1 || !NEED_PEERS.contains(it));
-        let names = if names.is_empty() { "none".to_owned() } else { names.join(",") };
-        drawn.settings.insert("nemesis", names);
+        drawn.set_nemeses(nemeses(&mut of("nemesis"), &claim, &is_possible));
         drawn.overlap = of("overlap").chance(1, 2);
         let millis = of("interval").pick(&[0, 500, 1_000, 2_000, 4_000]).copied();
         drawn.interval = millis.filter(|millis| *millis > 0).map(Nanos::from_millis);
@@ -70,6 +64,20 @@ impl DrawnSettings {
             }
         }
         drawn
+    }
+
+    /// Leaves out the nemeses that need more nodes than the run has. A flag may have replaced the
+    /// drawn number.
+    pub(crate) fn fit_to(&mut self, nodes: u16) {
+        let possible = self.nemeses.iter().filter(|it| nodes > 1 || !it.needs_peers());
+        self.set_nemeses(possible.copied().collect());
+    }
+
+    fn set_nemeses(&mut self, nemeses: Vec<&'static NemesisInfo>) {
+        let names: Vec<_> = nemeses.iter().map(|it| it.name).collect();
+        let text = if names.is_empty() { "none".to_owned() } else { names.join(",") };
+        self.settings.insert("nemesis", text);
+        self.nemeses = nemeses;
     }
 
     /// Draws timeouts, batch sizes, and thresholds that are low enough for a short run to reach
@@ -107,20 +115,19 @@ fn nemeses(
     random: &mut Random,
     claim: &Claim,
     is_possible: &dyn Fn(&NemesisInfo) -> bool,
-) -> Vec<&'static str> {
+) -> Vec<&'static NemesisInfo> {
     let claimed = |family: FaultFamily| claim.rungs.iter().any(|it| it.faults.contains(&family));
-    let mut names: Vec<&str> = NEMESES
+    let mut drawn: Vec<_> = NEMESES
         .iter()
         .filter(|nemesis| is_drawn(nemesis) && claimed(nemesis.family))
         .filter(|nemesis| is_possible(nemesis))
-        .map(|nemesis| nemesis.name)
         .collect();
-    random.shuffle(&mut names);
-    let most = names.len().min(5) as u64;
+    random.shuffle(&mut drawn);
+    let most = drawn.len().min(5) as u64;
     let count = if most == 0 { 0 } else { random.between(1, most) };
-    names.truncate(count as usize);
-    names.sort();
-    names
+    drawn.truncate(count as usize);
+    drawn.sort_by_key(|nemesis| nemesis.name);
+    drawn
 }
 
 /// Whether swarms draw this nemesis. A variant, which has a colon in its name, is drawn only if
@@ -169,13 +176,14 @@ mod tests {
 
     #[test]
     fn only_several_nodes_get_nemeses_that_need_peers() {
-        let drawn = |system, name| {
-            let system = tribunal_systems::find(system).unwrap();
-            let mut all = (0..200).map(|it| DrawnSettings::new(Seed(it), system, "register", SIM));
-            all.any(|it| it.setting("nemesis").unwrap().contains(name))
+        let is_drawn = |nodes, name| {
+            (0..200).map(raft).any(|mut drawn| {
+                drawn.fit_to(nodes);
+                drawn.setting("nemesis").unwrap().split(',').any(|it| it == name)
+            })
         };
-        for name in ["leader-kill-cycle", "swap-disks"] {
-            assert_eq!([drawn("single", name), drawn("raft", name)], [false, true], "{name}");
+        for name in ["partition", "packet", "leader-kill-cycle", "swap-disks"] {
+            assert_eq!([is_drawn(1, name), is_drawn(2, name)], [false, true], "{name}");
         }
     }
 
