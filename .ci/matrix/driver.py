@@ -85,18 +85,15 @@ def started(command: list[str], folder: Path, name: str) -> Iterator[subprocess.
             child.wait()
 
 
-def delayed_runs(folder: Path) -> set[str]:
-    """Names of the stored runs in which a disturbing fault took `MARGIN` or more to install."""
-
-    def is_delayed(line: str) -> bool:
-        fault = json.loads(line)
-        if fault["planned"]["family"] == "kill" or not fault.get("installed"):
-            return False
-        return bool(fault["installed"] - fault["begun"] >= (MARGIN - UPTIME_STEP) * 1e9)
-
+def is_delayed(faults_file: Path) -> bool:
+    """Whether a run's first disturbing fault took `MARGIN` or more to install."""
     # A command that was killed may have left half a line.
-    files = {it.parent.name: it.read_text().split("\n")[:-1] for it in folder.rglob("faults.jsonl")}
-    return {name for name, lines in files.items() if any(map(is_delayed, lines))}
+    faults = map(json.loads, faults_file.read_text().split("\n")[:-1])
+    disturbing = [it for it in faults if it["planned"]["family"] != "kill" and it.get("installed")]
+    if not disturbing:
+        return False
+    first = min(disturbing, key=lambda it: it["begun"])
+    return bool(first["installed"] - first["begun"] >= (MARGIN - UPTIME_STEP) * 1e9)
 
 
 def execute(program: Path, cell: Cell, folder: Path, seed: int, stretch: int = 1) -> Outcome:
@@ -105,7 +102,8 @@ def execute(program: Path, cell: Cell, folder: Path, seed: int, stretch: int = 1
     with started(command, folder, f"{cell.command.value}.txt") as child:
         code = watch(child, cell, record)
     record.update()
-    return Outcome(code, record.runs, delayed_runs(folder))
+    delayed = {it.parent.name for it in folder.rglob("faults.jsonl") if is_delayed(it)}
+    return Outcome(code, record.runs, delayed)
 
 
 def run_cell(program: Path, cell: Cell, output: Path, seed: int) -> dict[Cell, Outcome]:

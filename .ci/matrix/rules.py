@@ -29,7 +29,7 @@ class Outcome:
     # `None` if the command did not end in time.
     code: int | None
     runs: list[Run]
-    # Runs in which a pause or a jump of the clocks reached the nodes long after its beginning.
+    # Runs whose first pause or jump of the clocks reached the nodes long after its beginning.
     delayed: set[str]
 
 

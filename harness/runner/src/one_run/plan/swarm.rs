@@ -185,6 +185,7 @@ mod tests {
         for name in ["partition", "packet", "leader-kill-cycle", "swap-disks"] {
             assert_eq!([is_drawn(1, name), is_drawn(2, name)], [false, true], "{name}");
         }
+        assert!(is_drawn(1, "kill") && is_drawn(1, "pause"));
     }
 
     #[test]
