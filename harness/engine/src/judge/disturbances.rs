@@ -50,6 +50,10 @@ pub struct Disturbances {
     /// Wipes that a node has overcome, each with the time at which the node served again.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) served_again: Vec<(FaultId, NodeId, Nanos)>,
+    /// Last time after the last heal at which a function failed more often than chance explains.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_stuck: Option<Nanos>,
     /// Beginning of the first operation in which the program of a client hung.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) hung_client: Option<Nanos>,

@@ -18,7 +18,7 @@ mod kind;
 use std::collections::BTreeMap;
 
 use tribunal_cluster::Command;
-use tribunal_history::{ErrorClass, Function, Nanos, NodeId, Outcome, Value};
+use tribunal_history::{ErrorClass, Function, Nanos, NodeId, Operation, Outcome, Value};
 
 use super::{Outstanding, Run};
 use kind::Part;
@@ -54,6 +54,8 @@ pub(super) struct AwaitedFunctions {
     pub(super) probing: Option<u32>,
     /// Kinds that still failed when the wait had lasted for the whole recovery limit.
     given_up: Vec<Kind>,
+    /// Invocation of the last failure since the heal of an awaited kind that was stuck.
+    pub(super) last_stuck: Option<Nanos>,
 }
 
 impl AwaitedFunctions {
@@ -68,6 +70,12 @@ impl AwaitedFunctions {
             && (self.are_first_changes_enough() || !self.has_first_failure)
     }
 
+    /// Whether several nodes accepted changes before the first fault and none refused any, while
+    /// the changes were too few to reach each node.
+    fn may_all_be_first_writers(&self) -> bool {
+        self.first_changes.len() > 1 && !self.has_first_failure && !self.are_first_changes_enough()
+    }
+
     /// Kinds for which the run has waited in vain. A failure of the whole system explains those of
     /// its parts, which are left out.
     pub(super) fn in_vain(&self) -> impl Iterator<Item = (Kind, &Outcomes)> {
@@ -76,6 +84,13 @@ impl AwaitedFunctions {
         let own = failing.filter(move |kind| kind.part.is_none() || !fails(&kind.with_part(None)));
         own.map(|kind| (*kind, &self.kinds[kind]))
     }
+}
+
+/// Whether an operation is a cas that found the value which it expected.
+fn has_swapped(operation: &Operation, outcome: &Outcome) -> bool {
+    let Outcome::Ok(result) = outcome else { return false };
+    let firsts = operation.value.as_pair().zip(result.as_pair());
+    operation.function == Function::Cas && firsts.is_some_and(|(asked, found)| asked.0 == found.0)
 }
 
 impl Run {
@@ -99,7 +114,8 @@ impl Run {
         }
         let (whole, kinds) = (Kind::of(&done.operation, false), self.kinds_of(done));
         let is_first = || self.faults.entries().iter().all(|it| it.record.begun.is_none());
-        if whole.only_changes(self.object) && is_first() {
+        if (whole.only_changes(self.object) || has_swapped(&done.operation, outcome)) && is_first()
+        {
             let functions = &mut self.phases.functions;
             if let Outcome::Ok(_) = outcome {
                 *functions.first_changes.entry(node).or_default() += 1;
@@ -128,6 +144,10 @@ impl Run {
             functions.last_ok = functions.count;
         }
         for kind in kinds {
+            // The load may not have drawn this change for the node before its first fault.
+            if kind.node().is_some() && functions.kinds.contains_key(&kind.with_part(None)) {
+                functions.kinds.entry(kind).or_insert_with(Outcomes::of_presumed_success);
+            }
             if has_worked && is_awaited {
                 functions
                     .kinds
@@ -144,8 +164,10 @@ impl Run {
     /// or the owner of a key may have to. A node may also protect a disk that has failed.
     fn must_accept_changes(&self, node: NodeId) -> bool {
         let serving = self.topology().serving();
+        let functions = &self.phases.functions;
         serving.len() > 1
-            && serving.iter().all(|node| self.phases.functions.is_first_writer(*node))
+            && (serving.iter().all(|node| functions.is_first_writer(*node))
+                || functions.may_all_be_first_writers())
             && !self.has_ended(node)
             && !self.faults.departed().contains(&node)
             && !self.faults.entries().iter().any(|it| it.record.harms_disk_of(node))
@@ -203,11 +225,14 @@ impl Run {
                 || functions.answered.values().any(|it| *it > failing)
         });
         let failing = awaited.iter().filter(|it| it.1.has_failed_since(healed));
+        let stuck = failing.clone().filter(|(kind, it)| it.is_stuck(**kind));
+        let last_stuck = stuck.filter_map(|it| Some(it.1.failed?.1)).max();
         let failing = failing.map(|it| *it.0).collect();
         let silent: Vec<NodeId> = match has_service {
             true => awaited.iter().filter_map(|it| it.0.node()).filter(|it| !answers(it)).collect(),
             false => NodeId::all(self.plan.nodes).collect(),
         };
+        self.phases.functions.last_stuck = self.phases.functions.last_stuck.max(last_stuck);
         let time = if has_service { limit } else { silence };
         (self.phases.functions.since, self.phases.deadline) = (Some(since), since + time);
         let waits = now < self.phases.deadline;

@@ -12,6 +12,7 @@ pub(crate) mod memory;
 mod message_diagram;
 mod post_run;
 mod recovery;
+mod recovery_time;
 mod repetition;
 pub(crate) mod run_log;
 pub(crate) mod sim;

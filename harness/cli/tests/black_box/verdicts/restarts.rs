@@ -2,6 +2,7 @@
 
 use super::claims::Toy;
 use crate::support::{Ended, has_program};
+use crate::virtual_world::has_worlds;
 
 const CLAIM: &str = "[[claim]]\nfaults = ['kill', 'pause']\npromise = 'linearizable'\n";
 const ALLOWS_STALE: &str = "allows = ['stale read']\n";
@@ -93,17 +94,23 @@ fn slow_test_replicas_that_are_all_late_have_lost_nothing() {
     }
 }
 
+/// A system that refuses all requests after its first restart, but not in a repetition of the run.
+fn refusing_once() -> Toy {
+    let toy = refusing_for(1_000);
+    let marker = toy.folder.join("stuck");
+    let once = format!(
+        "* (os.path.exists(FILE) and not os.path.exists({marker:?}) \
+         and bool(open({marker:?}, 'w')))"
+    );
+    toy.replace("server.py", "* os.path.exists(FILE)", &once);
+    toy
+}
+
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
 fn slow_test_a_system_that_once_does_not_recover_never_passes() {
     if has_program("python3") {
-        let toy = refusing_for(1_000);
-        let marker = toy.folder.join("stuck");
-        let once = format!(
-            "* (os.path.exists(FILE) and not os.path.exists({marker:?}) \
-             and bool(open({marker:?}, 'w')))"
-        );
-        toy.replace("server.py", "* os.path.exists(FILE)", &once);
+        let toy = refusing_once();
         run_with_restart(&toy, "--nodes 1 --recovery-limit 6s --fail-on invalid")
             .exits(2)
             .prints("the system did not recover");
@@ -119,5 +126,32 @@ fn slow_test_a_system_that_recovers_only_its_reads_is_invalid() {
         run_with_restart(&toy, "--nodes 1 --recovery-limit 1s")
             .exits(1)
             .prints("no write ended ok");
+    }
+}
+
+/// Makes the system refuse only writes. The load draws its next `cas` seconds after the heal.
+fn run_with_rare_cas(toy: &Toy) -> Ended {
+    toy.replace("server.py", "< UNTIL:", "< UNTIL and b'write' in body:");
+    let mix = "[[workload]]\nname = 'rare-cas'\nobject = 'register'\n\
+               functions = { read = 20, write = 20, cas = 1 }\n[[claim]]";
+    toy.replace("system.toml", "[[claim]]", mix);
+    let kill = r#"{"tribunal_schedule": 1, "faults": [{"id": 1, "family": "kill", "kind": "kill",
+        "targets": {"nodes": ["n1"]}, "at": "3700ms", "lasts": "300ms"}]}"#;
+    let file = toy.tribunal.file("kill.json", kill);
+    let line = format!(
+        "run --system {} --schedule {} --workload rare-cas --cluster virtual --seed 4 --nodes 1 \
+         --time-limit 4s --rate 25 --recovery-limit 2s",
+        toy.folder.display(),
+        file.display()
+    );
+    toy.tribunal.call(&line.split_whitespace().collect::<Vec<_>>())
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_only_a_stuck_function_shows_a_need_for_more_time() {
+    if has_program("python3") && has_worlds() {
+        run_with_rare_cas(&refusing_once()).exits(2).prints("the repetitions recovered quickly");
+        run_with_rare_cas(&refusing_for(5)).exits(0).prints("and gets 30.0 s");
     }
 }

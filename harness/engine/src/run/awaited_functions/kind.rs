@@ -112,6 +112,11 @@ pub(in crate::run) struct Outcomes {
 }
 
 impl Outcomes {
+    /// Outcomes of a kind that counts as if it had worked once, at the start.
+    pub(super) fn of_presumed_success() -> Outcomes {
+        Outcomes { successes: 1, ..Outcomes::default() }
+    }
+
     pub(super) fn note_success(&mut self, invoked: Nanos, last: u64) {
         *self = Outcomes {
             successes: self.successes + 1,

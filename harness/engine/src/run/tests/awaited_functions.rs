@@ -1,5 +1,7 @@
 //! Functions that must work again after the last heal.
 
+use std::collections::BTreeSet;
+
 use tribunal_cluster::{Command, DriverEvent, Entry};
 use tribunal_history::{
     At, BrokerFeature, ErrorClass, Function, GateKind, Nanos, NodeId, Operation, Outcome, Plan,
@@ -150,6 +152,32 @@ fn an_early_fault_does_not_hide_a_read_only_node() {
     gates.dedup();
     assert_eq!(gates, ["enough tries of add on n2 after the last heal", "add on n2"]);
     assert!(times().all(|millis| failed(false, millis).is_empty()));
+}
+
+#[test]
+fn two_nodes_that_accept_early_changes_are_enough_for_doubt() {
+    for workload in ["set", "register"] {
+        let mut checked = 0;
+        for millis in (1..=30).map(|step| 10 * step) {
+            let at = Nanos::from_millis(millis);
+            let (mut writers, mut count) = (BTreeSet::new(), 0);
+            let mut defect = |(_, node), it: &Operation, healed: Option<Nanos>| {
+                count += 1;
+                // At 200 operations a second, these come well before the fault.
+                if is_change(it) && count < millis / 10 {
+                    writers.insert(node);
+                }
+                // By then, n2 need not have accepted a change.
+                let is_late = healed.is_some() || count > 10 + millis / 4;
+                (is_late && node == NodeId(2) && is_change(it)).then_some(REFUSED)
+            };
+            let early = |plan: &mut Plan| plan.schedule.faults[0].at = At::Time(at);
+            let gates = run_changed(workload, (&[], 5), &early, &mut defect).0;
+            checked += u32::from(writers.len() > 1);
+            assert!(writers.len() < 2 || !gates.is_empty(), "{workload} at {at}");
+        }
+        assert!(checked > 10, "{workload}");
+    }
 }
 
 #[test]

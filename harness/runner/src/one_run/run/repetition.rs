@@ -3,19 +3,18 @@
 //! A repetition can prove a bug, or show that a system only needs more time. It never replaces a
 //! violation by a pass.
 
-use std::collections::BTreeMap;
-
 use tribunal_checkers::{Budget, Checker, NoCrash};
 use tribunal_engine::{give_verdict, set_expected_apart};
 use tribunal_history::known::Sighting;
 use tribunal_history::properties::RECOVERY;
 use tribunal_history::{
-    Check, EventKind, Finding, GateKind, Nanos, NodeEvent, NodeState, Phase, PhaseSpan, Record,
-    RunState, Status, Trial, Verdict, View,
+    Check, EventKind, Finding, GateKind, Nanos, NodeEvent, NodeState, Phase, Record, RunState,
+    Status, Trial, Verdict, View,
 };
 
 use super::known::{Comparer, go_past_known, has_entries};
 use super::recovery::{Patience, is_obstacle};
+use super::recovery_time::Recovery;
 use super::{FinishedRun, attempt_once};
 use crate::failure::Failure;
 use crate::one_run::context::Context;
@@ -84,12 +83,10 @@ impl Question {
             // After a quick recovery, time was not what the first run lacked.
             Question::Recovery => {
                 // The end of a run also waits for roles and copies, which is no lack of service.
-                let counts_wait = first.trial.gates.iter().any(lacks_function);
-                let took = match first.unrecovered {
-                    Some(_) => time_without_service(again, counts_wait),
-                    None if counts_wait => recovery_time(&again.trial),
-                    None => recovery_time(&again.trial).since(idle_wait(again)),
-                };
+                let took = Recovery::of(again).map_or(Nanos::ZERO, |it| match first.unrecovered {
+                    Some(_) => it.time_without_service(),
+                    None => it.whole_time(),
+                });
                 again.result().status(View::APART) == Status::Invalid
                     || again.trial.forbidden_violations().any(|it| it.checker == RECOVERY)
                     || took.times(2) >= again.trial.plan.recovery_limit
@@ -330,57 +327,5 @@ impl FinishedRun {
             || self.unrecovered.is_some()
             || self.trial.gates.iter().any(lacks_recovery)
             || crash_of(&self.record).is_some()
-    }
-}
-
-/// Time from the end of the load to the end of the final reads.
-fn recovery_time(trial: &Trial) -> Nanos {
-    let healed = trial.phases.iter().find(|span| span.phase == Phase::Heal);
-    let ended = trial.phases.last().and_then(|span| span.ended);
-    ended.zip(healed).map_or(Nanos::ZERO, |(ended, healed)| ended.since(healed.began))
-}
-
-/// Whether a gate says that the wait for every function to work again was in vain.
-///
-/// Even in a healthy system, that wait lasts until the load has drawn each function. So its length
-/// explains only this failure.
-fn lacks_function(gate: &Check) -> bool {
-    gate.has_failed() && matches!(gate.kind(), GateKind::Writes | GateKind::WorksAgain(_))
-}
-
-/// The phase of the heal, and the time from which no fault was in force.
-fn last_heal(done: &FinishedRun) -> (Option<&PhaseSpan>, Nanos) {
-    let heal = done.trial.phases.iter().find(|span| span.phase == Phase::Heal);
-    let heals = done.record.faults.iter().filter_map(|fault| fault.healed);
-    (heal, heals.chain(heal.map(|span| span.began)).max().unwrap_or_default())
-}
-
-/// Part of the wait for every function in which the system already served.
-fn idle_wait(done: &FinishedRun) -> Nanos {
-    let (heal, healed) = last_heal(done);
-    let ended = heal.and_then(|span| span.ended).unwrap_or_default();
-    ended.since(healed + time_without_service(done, false))
-}
-
-/// Time from the last heal until the nodes that serve had answered, and no longer failed. If none
-/// serves, the time to the end of the run. With `counts_wait`, every function must work too.
-fn time_without_service(done: &FinishedRun, counts_wait: bool) -> Nanos {
-    let (heal, healed) = last_heal(done);
-    let mut calls = done.record.history.calls();
-    calls.retain(|call| call.invoked_at >= healed);
-    let mut first_answers = BTreeMap::new();
-    for call in calls.iter().filter(|call| call.result().is_some()) {
-        first_answers.entry(call.node).or_insert(call.completed_at);
-    }
-    let counts_wait = counts_wait && !first_answers.is_empty();
-    calls.retain(|call| call.result().is_none() && first_answers.contains_key(&call.node));
-    let ends = calls.iter().map(|call| call.completed_at).chain(first_answers.into_values());
-    // The heal lasts until every function works again, even if none fails meanwhile.
-    let ends = ends.chain([heal.and_then(|span| span.ended)].into_iter().filter(|_| counts_wait));
-    // A run in which the claim allows that some node stays silent has waited in full.
-    let is_excused = done.trial.expected.iter().any(|it| it.finding.checker == RECOVERY);
-    match ends.flatten().max() {
-        Some(last) if !is_excused => last.since(healed),
-        _ => recovery_time(&done.trial),
     }
 }
