@@ -345,7 +345,13 @@ impl Notation for Cell {
             (WhyNot::NOT_TEXT, CellInput::Append(_), _) => {
                 format!("appends text, but the state is {holds}")
             }
-            (WhyNot::OBSERVED, _, Some(CellOutput::Saw(seen) | CellOutput::Kept(seen))) => {
+            (WhyNot::OBSERVED, _, Some(CellOutput::Kept(seen))) => {
+                let seen = if *seen == Datum::NIL { "none".into() } else { seen.show(values) };
+                format!(
+                    "saw {seen} of the texts that these operations write, but the state is {holds}"
+                )
+            }
+            (WhyNot::OBSERVED, _, Some(CellOutput::Saw(seen))) => {
                 format!("saw {}, but the state is {holds}", seen.show(values))
             }
             _ => format!("cannot happen when the state is {holds}"),

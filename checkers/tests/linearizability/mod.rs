@@ -7,6 +7,7 @@ mod herlihy_wing_1990;
 mod hints;
 mod limits;
 mod litmus_objects;
+mod older_states;
 mod online;
 mod oracle;
 mod recorder;

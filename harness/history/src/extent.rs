@@ -12,7 +12,7 @@ mod texts;
 
 pub use ending::Ending;
 pub use stale_reads::staleness;
-pub use texts::read_with_gap;
+pub use texts::{read_out_of_order, read_with_gap, without_repeated_appends};
 
 use std::collections::BTreeSet;
 

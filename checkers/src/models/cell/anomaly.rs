@@ -13,11 +13,16 @@ use tribunal_history::anomalies::{
 
 use super::tokens::{Tokens, is_made_of};
 use super::{Cell, CellInput, Datum};
+use crate::linearizability::engine::{Answer, search};
 use crate::linearizability::interval::{Interval, NEVER};
+use crate::linearizability::operations::Typed;
+use crate::{Budget, Model};
 
 /// Maximum size of a conflict that is classified. Larger ones remain only if the budget for
 /// shrinking ran out.
 const CONFLICT_MAX: usize = 64;
+/// Maximum number of states in a search for an order of the conflict.
+const STATES_MAX: u64 = 20_000;
 
 type Operation = Interval<Cell>;
 
@@ -64,6 +69,9 @@ pub(crate) enum Anomaly {
     /// before `reader` began. `witness` saw the value too, and is `newer` or ended before it began.
     /// The write of the value need not have ended.
     Replaced { reader: usize, newer: usize, witness: usize },
+    /// The conflict has no legal order, but has one if the operations that change nothing may take
+    /// effect before they began. So each of them saw a state that the cell can have had.
+    Late,
     /// No condition above holds.
     Other,
 }
@@ -84,7 +92,8 @@ impl Anomaly {
             | Anomaly::Shrunk { .. }
             | Anomaly::BackInTime { .. }
             | Anomaly::Reverted { .. }
-            | Anomaly::Replaced { .. } => STALE_READ,
+            | Anomaly::Replaced { .. }
+            | Anomaly::Late => STALE_READ,
             Anomaly::Other => NOT_LINEARIZABLE,
         }
     }
@@ -104,7 +113,8 @@ impl Anomaly {
             | Anomaly::Shrunk { .. }
             | Anomaly::BackInTime { .. }
             | Anomaly::Reverted { .. }
-            | Anomaly::Replaced { .. } => "showed an older state",
+            | Anomaly::Replaced { .. }
+            | Anomaly::Late => "showed an older state",
             Anomaly::Other => "has no legal order",
         }
     }
@@ -113,7 +123,7 @@ impl Anomaly {
 /// Classifies a conflict, given all operations of its key that did not fail. Returns the first
 /// class, in the order of [`Anomaly`]'s variants, whose condition is true, and [`Anomaly::Other`]
 /// for a conflict of more than [`CONFLICT_MAX`] operations. O(conflict² + conflict · operations),
-/// and for text O(conflict · length · operations).
+/// and for text O(conflict · length · operations), with two searches of [`STATES_MAX`] states.
 pub(crate) fn classify(conflict: &[Operation], all: &[Operation]) -> Anomaly {
     if conflict.len() > CONFLICT_MAX {
         return Anomaly::Other;
@@ -145,7 +155,21 @@ pub(crate) fn classify(conflict: &[Operation], all: &[Operation]) -> Anomaly {
         .or_else(|| key.back_in_time())
         .or_else(|| key.reverted())
         .or_else(|| key.replaced())
+        .or_else(|| is_only_late(conflict).then_some(Anomaly::Late))
         .unwrap_or(Anomaly::Other)
+}
+
+/// See [`Anomaly::Late`].
+fn is_only_late(conflict: &[Operation]) -> bool {
+    let (cell, budget) = (Cell::kv(), Budget { states: STATES_MAX, ..Budget::DEFAULT });
+    let answer = |operations: &[Operation]| search(&Typed::new(&cell, operations), &budget).answer;
+    let mut earlier = conflict.to_vec();
+    for read in earlier.iter_mut().filter(|it| cell.is_pure(&it.input, it.output.as_ref())) {
+        read.begin = 0;
+    }
+    earlier.sort_by_key(|it| it.begin);
+    matches!(answer(&earlier), Answer::Legal(_))
+        && matches!(answer(conflict), Answer::Impossible(_))
 }
 
 /// Finds completed operations that saw a value which no operation begun before their end can have

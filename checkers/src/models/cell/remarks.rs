@@ -36,7 +36,7 @@ impl Kind<Cell> for Anomaly {
             Anomaly::Replaced { reader, newer, witness } => {
                 text.replaced(*witness, *newer, *reader)
             }
-            Anomaly::Other => None,
+            Anomaly::Late | Anomaly::Other => None,
         }
     }
 }

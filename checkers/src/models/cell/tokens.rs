@@ -109,14 +109,16 @@ pub(crate) fn token(operation: &Interval<Cell>) -> Option<&str> {
     }
 }
 
-/// Whether `text` can be composed of texts that these operations write or append, each used any
-/// number of times. O(length · number of token lengths). True for every text longer than
-/// [`TEXT_MAX`].
+/// Whether `text` consists of a text that one of these operations writes or appends, and then of
+/// texts that they append, each used any number of times. O(length · number of token lengths).
+/// True for every text longer than [`TEXT_MAX`].
 pub(crate) fn is_made_of<'a>(
     text: &str,
-    operations: impl Iterator<Item = &'a Interval<Cell>>,
+    operations: impl Iterator<Item = &'a Interval<Cell>> + Clone,
 ) -> bool {
-    let tokens: HashSet<&str, FixedState> = operations.filter_map(token).collect();
+    let tokens: HashSet<&str, FixedState> = operations.clone().filter_map(token).collect();
+    let appends = operations.filter(|it| matches!(it.input, CellInput::Append(_)));
+    let appended: HashSet<&str, FixedState> = appends.filter_map(token).collect();
     let lengths: BTreeSet<usize> = tokens.iter().map(|token| token.len()).collect();
     if text.len() > TEXT_MAX {
         return true;
@@ -127,8 +129,9 @@ pub(crate) fn is_made_of<'a>(
         if !reached[from] || !text.is_char_boundary(from) {
             continue;
         }
+        let possible = if from == 0 { &tokens } else { &appended };
         for length in lengths.iter().filter(|length| **length > 0) {
-            if text.get(from..from + length).is_some_and(|part| tokens.contains(part)) {
+            if text.get(from..from + length).is_some_and(|part| possible.contains(part)) {
                 reached[from + length] = true;
             }
         }

@@ -1,27 +1,39 @@
-//! Finds a change that is missing at the start or in the middle of a text.
+//! Defects of a text that one read shows by itself: gaps, a wrong order and repeated parts.
 //!
-//! A late copy lacks only the end of a text, and a put replaces all of it. Neither explains a gap.
+//! A late copy lacks only the end of a text, and a put replaces all of it. Neither explains them.
+//! Only parts that end with their one comma are judged, as those of the workload `kv-append` do.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{Call, Completion, Function, Values};
+use crate::{Call, Completion, EventKind, Function, History, ValueId, Values};
+
+/// The puts and appends that may have happened, by key and text; `None` if several have the text.
+fn changes<'a>(
+    calls: &'a [Call],
+    values: &'a Values,
+) -> BTreeMap<(ValueId, &'a str), Option<&'a Call>> {
+    let mut changes = BTreeMap::new();
+    for call in calls.iter().filter(|call| is_change(call) && call.completion != Completion::Fail) {
+        if let Some(text) = values.text(call.argument) {
+            changes.entry((call.key, text)).and_modify(|it| *it = None).or_insert(Some(call));
+        }
+    }
+    changes
+}
+
+const fn is_change(call: &Call) -> bool {
+    matches!(call.function, Function::Put | Function::Append)
+}
 
 /// First read that shows two changes of its key, but lacks one that was made between them.
 /// A text that begins with an append has seen no put, so it must have all earlier changes too.
-/// It judges only parts that end with their one comma, as those of the workload `kv-append` do.
 pub fn read_with_gap<'a>(calls: &'a [Call], values: &Values) -> Option<&'a Call> {
-    // `None` if several changes have this text.
-    let mut changes = BTreeMap::new();
-    let mut acknowledged = BTreeMap::new();
-    for call in calls.iter().filter(|call| call.completion != Completion::Fail) {
-        let Some(text) = values.text(call.argument) else { continue };
-        if matches!(call.function, Function::Put | Function::Append) {
-            changes.entry((call.key, text)).and_modify(|it| *it = None).or_insert(Some(call));
-            if call.result().is_some() {
-                acknowledged.insert((call.key, call.invoked), (call, text));
-            }
-        }
-    }
+    let changes = changes(calls, values);
+    let acknowledged: BTreeMap<_, _> = calls
+        .iter()
+        .filter(|call| is_change(call) && call.result().is_some())
+        .filter_map(|call| Some(((call.key, call.invoked), (call, values.text(call.argument)?))))
+        .collect();
     let empties = |call: &Call| match call.function {
         Function::Put => values.text(call.argument).is_none_or(str::is_empty),
         function => function != Function::Append && !function.is_read(),
@@ -41,6 +53,47 @@ pub fn read_with_gap<'a>(calls: &'a [Call], values: &Values) -> Option<&'a Call>
         Some(due.any(|(_, part)| part.split_inclusive(',').any(|it| !shown.contains(it))))
     };
     calls.iter().filter(|call| call.function.is_read()).find(|it| lacks_change(it) == Some(true))
+}
+
+/// First read that shows a change before one that had ended when that change began.
+#[doc(hidden)]
+pub fn read_out_of_order<'a>(calls: &'a [Call], values: &Values) -> Option<&'a Call> {
+    let changes = changes(calls, values);
+    calls.iter().filter(|call| call.function.is_read()).find(|read| {
+        let text = read.result().and_then(|it| values.text(it)).unwrap_or_default();
+        let mut shown = text.split_inclusive(',').filter_map(|it| *changes.get(&(read.key, it))?);
+        let mut last_beginning = 0;
+        shown.any(|change| {
+            last_beginning = change.invoked.max(last_beginning);
+            change.completed < last_beginning
+        })
+    })
+}
+
+/// A copy of a history whose reads show each append only the first time.
+#[doc(hidden)]
+pub fn without_repeated_appends(history: &History) -> History {
+    let (calls, values) = (history.calls(), history.values());
+    let changes = changes(&calls, values);
+    // Otherwise a comma need not be the end of a change.
+    let is_part = |text: &str| text.find(',').is_some_and(|at| at + 1 == text.len());
+    let mut copy = history.clone();
+    if !changes.keys().all(|(_, text)| is_part(text)) {
+        return copy;
+    }
+    for (position, event) in history.events().iter().enumerate() {
+        let is_answer = event.kind == EventKind::Ok && event.function.is_read();
+        let Some(text) = values.text(event.value).filter(|_| is_answer) else { continue };
+        let is_single_append = |part: &str| {
+            let change = changes.get(&(event.key, part)).copied().flatten();
+            change.is_some_and(|it| it.function == Function::Append)
+        };
+        let mut seen = BTreeSet::new();
+        let parts = text.split_inclusive(',');
+        let kept: String = parts.filter(|it| seen.insert(*it) || !is_single_append(it)).collect();
+        copy.events_mut()[position].value = copy.values_mut().intern_text(&kept);
+    }
+    copy
 }
 
 #[cfg(test)]

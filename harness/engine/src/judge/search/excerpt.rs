@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use tribunal_checkers::{Budget, Checker};
+use tribunal_history::extent::without_repeated_appends;
 use tribunal_history::{Amendment, Call, Finding, Function, History, Record, ValueId, Values};
 
 /// Some operations of a record, with all its faults.
@@ -52,6 +53,13 @@ impl Excerpt {
         let fates: BTreeMap<u32, _> =
             history.calls().iter().map(|it| (it.invoked, fate(it))).collect();
         self.part(history.amended(|invoked| fates[&invoked]))
+    }
+
+    /// A copy whose reads show each append once at most.
+    pub(super) fn without_repeated_appends(&self) -> Excerpt {
+        let history = without_repeated_appends(&self.record.history);
+        let record = Record { history, faults: self.record.faults.clone(), ..Record::default() };
+        Excerpt { record, positions: self.positions.clone() }
     }
 
     /// The operations that may change the object, and this read.

@@ -12,9 +12,11 @@ use tribunal_history::anomalies::{
     Anomaly, COUNT_TOO_HIGH, COUNT_TOO_LOW, DUPLICATE_APPEND, LOST_ELEMENT, LOST_WRITE,
     NOT_LINEARIZABLE, REMOVED_ELEMENT, STALE_READ, VALUE_FROM_NOWHERE,
 };
-use tribunal_history::extent::read_with_gap;
+use tribunal_history::extent::{read_out_of_order, read_with_gap};
 use tribunal_history::properties::{LINEARIZABLE, NOTHING_INVENTED, Property, SearchMethod};
-use tribunal_history::{Amendment, Call, Finding, Function, NodeEvent, NodeState, Record, Verdict};
+use tribunal_history::{
+    Amendment, Call, Finding, Function, NodeEvent, NodeState, Record, Values, Verdict,
+};
 
 use super::excerpt::{Excerpt, only_reads};
 use super::{Search, judges_cells};
@@ -202,35 +204,72 @@ impl<'a> HiddenSearch<'a> {
             _ if self.is_wanted(&found) && !self.may_be_stale(&found) => Hidden::Violation(found),
             _ if self.left_to_the_search().is_empty() => Hidden::Nothing,
             _ if checker.name() != LINEARIZABLE => self.take_answers_back(key.clone()),
-            // Without the reads, one check gets past any number of stale ones.
-            _ => self.take_answers_back(key.changes_and(None)).or_else(|| {
-                match (self.ignores_staleness, self.has_appends) {
-                    // A read of a register shows a current, an old or an invented value.
-                    (true, false) if self.search.inventions.is_some() => Hidden::Nothing,
-                    (true, true) => {
-                        self.lost_change(key).or_else(|| self.take_answers_back(key.clone()))
-                    }
-                    _ => self.take_answers_back(key.clone()),
-                }
-            }),
+            // To take back each read with a duplicate would leave nearly no read of the key.
+            _ if self.has_appends && !self.wanted.contains(&DUPLICATE_APPEND) => {
+                self.in_cell(&key.without_repeated_appends())
+            }
+            _ => self.in_cell(key),
         }
+    }
+
+    /// Searches a key that is not linearizable.
+    fn in_cell(&self, key: &Excerpt) -> Hidden {
+        // Without the reads, one check gets past any number of stale ones.
+        self.take_answers_back(key.changes_and(None)).or_else(|| {
+            match (self.ignores_staleness, self.has_appends) {
+                // A read of a register shows a current, an old or an invented value.
+                (true, false) if self.search.inventions.is_some() => Hidden::Nothing,
+                (true, true) => self
+                    .lost_change(key)
+                    .or_else(|| self.swapped_changes(key))
+                    .or_else(|| self.take_answers_back(key.clone())),
+                _ => self.take_answers_back(key.clone()),
+            }
+        })
     }
 
     /// A change that a read lacks before a later append. The checker calls that a stale read, but
     /// no older state had this text, and a later put leaves the final reads nothing to show.
     fn lost_change(&self, key: &Excerpt) -> Hidden {
+        self.in_one_read(
+            key,
+            read_with_gap,
+            LOST_WRITE,
+            "lost an acknowledged write, but kept later ones",
+        )
+    }
+
+    /// Changes that a read shows in the wrong order. If the read is stale too, the checker may name
+    /// only that.
+    fn swapped_changes(&self, key: &Excerpt) -> Hidden {
+        self.in_one_read(
+            key,
+            read_out_of_order,
+            NOT_LINEARIZABLE,
+            "shows changes in the wrong order",
+        )
+    }
+
+    /// The proof for the read that `find` returns, under this anomaly and these words.
+    fn in_one_read(
+        &self,
+        key: &Excerpt,
+        find: for<'c> fn(&'c [Call], &Values) -> Option<&'c Call>,
+        anomaly: &str,
+        words: &str,
+    ) -> Hidden {
         let history = &key.record.history;
         let calls = history.calls();
         let Search { checker, budget, .. } = *self.search;
-        let proof = read_with_gap(&calls, history.values())
+        let proof = find(&calls, history.values())
             .and_then(|read| key.changes_and(Some(read)).check(checker, budget))
             .filter(|it| it.verdict == Verdict::Invalid);
-        let loss = proof.map(|proof| Finding {
-            anomaly: LOST_WRITE.to_owned(),
-            summary: format!("{} lost an acknowledged write, but kept later ones", proof.subject),
+        let named = proof.map(|proof| Finding {
+            anomaly: anomaly.to_owned(),
+            summary: format!("{} {words}", proof.subject),
             ..proof
         });
-        self.first_wanted(loss.into_iter().collect())
+        self.first_wanted(named.into_iter().collect())
     }
 
     /// Takes back the answer behind each unwanted violation, until none is left.

@@ -57,6 +57,40 @@ fn an_allowed_stale_read_hides_no_append_lost_between_others() {
     }
 }
 
+/// Failures of a key with these changes and then this read, in a run that allows these anomalies.
+fn failures_of_text(allows: &[&str], changes: &str, read: &str) -> Vec<String> {
+    let change = |it: &str| {
+        let function = if it.ends_with('!') { "put" } else { "append" };
+        format!(r#"{function} 0 "{},"; "#, it.trim_end_matches('!'))
+    };
+    let changes: String = changes.split(' ').map(change).collect();
+    let calls = format!(r#"{changes}get 0 "{read}"; put 0 "z," | get 0 "z,""#);
+    let sorted = judged("kv-append", level("linearizable", &[], allows), &calls);
+    failures(&sorted).into_iter().map(str::to_owned).collect()
+}
+
+#[test]
+fn allowed_stale_reads_cover_exactly_the_older_texts() {
+    let failures = |read| failures_of_text(&["stale read"], "a! b c d! e", read);
+    for older in ["", "a,", "a,b,", "a,b,c,", "d,"] {
+        assert_eq!(failures(older), [""; 0], "{older}");
+    }
+    assert_eq!(failures("a,c,"), ["not linearizable"]);
+    assert_eq!(failures("a,b,c,d,"), ["value from nowhere"]);
+    assert_eq!(failures("a,c,b,"), ["not linearizable"]);
+}
+
+#[test]
+fn an_allowed_duplicate_hides_no_other_defect_of_its_read() {
+    let failures = |allows, read| failures_of_text(allows, "a! b c d", read);
+    let (duplicates, both) = (&["duplicate append"][..], &["duplicate append", "stale read"][..]);
+    assert_eq!(failures(duplicates, "a,b,b,c,b,d,"), [""; 0]);
+    assert_eq!(failures(duplicates, "a,b,b,c,"), ["stale read"]);
+    assert_eq!(failures(both, "a,b,b,c,"), [""; 0]);
+    assert_eq!(failures(both, "a,b,b,d,"), ["lost write"]);
+    assert_eq!(failures(duplicates, "a,b,b,d,").len(), 1);
+}
+
 #[test]
 fn a_hidden_counterexample_has_positions_of_the_whole_history() {
     let sorted = with_stale_reads(&format!("{STALE}; write 1 5; read 1 77 |"));
