@@ -21,8 +21,6 @@ use crate::{DelayCause, GapKind};
 
 /// Processor time without a call after which a thread is interrupted wherever it is.
 const COMPUTING_MAX: Duration = Duration::from_secs(5);
-/// Such time from which a spin lock with a bound may take the holder of its lock for stuck.
-const SPINNING_MIN: Duration = Duration::from_millis(100);
 
 impl World {
     /// Waits for the thread that runs its own code.
@@ -87,9 +85,6 @@ impl World {
         let thread = self.thread(id);
         thread.is_looping |= used >= COMPUTING_MAX;
         let (host, is_looping) = (thread.host, thread.is_looping);
-        if used >= SPINNING_MIN {
-            self.note_spinner(host);
-        }
         if is_looping {
             let what = format!("a loop without system calls in {}", self.describe(id));
             self.gap(host, GapKind::Unrepeatable, what);

@@ -73,8 +73,10 @@ impl World {
         self.page.show_processor(processor);
         traps::renew();
         self.offer_shortcuts(id);
-        self.resume_watched(id, signal);
-        let stop = self.await_running(id);
+        let stop = self.watching_for_spin(id, |world| {
+            world.resume_watched(id, signal);
+            world.await_running(id)
+        });
         self.note_touch();
         let (of_calls, is_undone) = self.end_shortcuts(id, matches!(stop, Stop::Signal(_)));
         let spent = self.count_readings(host, cost, of_calls);

@@ -4,7 +4,9 @@
 //! its next entry. Until a thread is held, none of this changes the run.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
+use nix::time::clock_getcpuclockid;
 use nix::unistd::Pid;
 use tribunal_history::{Hold, HoldPlace, Nanos, NodeId};
 
@@ -13,6 +15,9 @@ use crate::code::plain_name;
 use crate::supervisor::World;
 use crate::supervisor::code::Entered;
 use crate::{HeldThread, HostId};
+
+/// Processor time after which a spin lock with a bound may take the holder of its lock for stuck.
+const HARMLESS_SPIN_MAX: Nanos = Nanos::from_millis(100);
 
 #[derive(Default)]
 pub(super) struct FunctionHolds {
@@ -209,11 +214,27 @@ impl World {
         self.holds.kept.keys().copied().filter(is_held).collect()
     }
 
-    /// Notes that a thread of this host may spin for a lock that a held one has.
-    pub(in crate::supervisor) fn note_spinner(&mut self, host: HostId) {
-        for id in self.held_at_entries(host) {
-            self.ending.holds[self.holds.kept[&id]].has_spinner = true;
+    /// Lets a thread `run` to its next stop, and notes whether it may have spun for a lock that a
+    /// held thread has. No virtual time passes while it spins, so the hold seems longer to it.
+    pub(in crate::supervisor) fn watching_for_spin<T>(
+        &mut self,
+        id: Pid,
+        run: impl FnOnce(&mut World) -> T,
+    ) -> T {
+        let (host, process) = (self.thread(id).host, self.thread(id).process);
+        let held: Vec<usize> =
+            self.held_at_entries(host).iter().map(|it| self.holds.kept[it]).collect();
+        // No other thread of the process runs meanwhile.
+        let used = || Some(Duration::from(clock_getcpuclockid(process).ok()?.now().ok()?));
+        let before = if held.is_empty() { None } else { used() };
+        let result = run(self);
+        let spent = before.and_then(|before| used()?.checked_sub(before)).unwrap_or_default();
+        for hold in held {
+            let hold = &mut self.ending.holds[hold];
+            let harmless = hold.lasted.clamp(Hold::BRIEF_MAX, HARMLESS_SPIN_MAX);
+            hold.has_spinner |= spent > harmless.to_duration();
         }
+        result
     }
 
     /// Ends all holds at functions if one keeps a thread of this host, where another thread has

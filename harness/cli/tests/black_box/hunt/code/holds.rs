@@ -112,11 +112,14 @@ fn slow_test_a_hold_meets_a_program_that_has_overwritten_another() {
 fn slow_test_a_spin_lock_with_a_bound_is_not_accused() {
     let Some(node) = Node::built("") else { return };
     node.run("plain", &[]).exits(0);
-    // The supervisor notices a spinner after 0.1 s of processor time, and ends the hold after 5 s.
     let measured = Ended::of(Command::new(&node.1).arg("measures-its-lock"));
     let looks_per_second: u64 = measured.exits(0).stdout.trim().parse().unwrap();
-    let habit = format!("has-a-bounded-lock {}", looks_per_second * 3 / 4);
-    node.run(&habit, &[hold(NEXT, 3, 9)]).exits(2).prints("another thread spun").prints("SIGABRT");
+    // The supervisor ends the hold after a spin of 5 s.
+    for millis in [30, 750] {
+        let habit = format!("has-a-bounded-lock {}", looks_per_second * millis / 1_000);
+        let run = node.run(&habit, &[hold(NEXT, 3, 9)]);
+        run.exits(2).prints("another thread spun").prints("SIGABRT");
+    }
 }
 
 #[test]
