@@ -21,6 +21,8 @@ use crate::{ActiveFaults, Cause, DriverEvent, DriverEvents};
 
 /// Pause before a command or a start is repeated.
 const REPEAT_PAUSE: Duration = Duration::from_millis(500);
+/// Time after which a node that stays down, although no other fault keeps it so, is given up.
+const CRASHED_TIME: Duration = Duration::from_secs(5);
 /// Exit statuses by which a shell says that it cannot execute a program.
 const NOT_EXECUTED: [i32; 2] = [126, 127];
 /// Number of characters from the end of a command's output in the evidence.
@@ -185,15 +187,18 @@ impl Conduct {
         self.step(OwnStep::Options(self.id, options, spec), evidence).await
     }
 
-    async fn step(&self, step: OwnStep, evidence: &mut Evidence) -> Result<(), Halt> {
+    async fn request(&self, step: OwnStep) -> NodeOutcome {
         let (answer, answered) = oneshot::channel();
         // The supervisor may first have to finish a start for another fault.
         let by = Instant::now() + self.recipe.start_timeout * 2;
         let request = NodeRequest { kind: RequestKind::Own(step), by, answer };
         // If the supervisor has ended, the answer's channel closes.
         let _ = self.requests.upgrade().map(|requests| requests.send(request).is_ok());
-        let part =
-            answered.await.unwrap_or_else(|_| NodeOutcome::unsure("its supervisor has ended"));
+        answered.await.unwrap_or_else(|_| NodeOutcome::unsure("its supervisor has ended"))
+    }
+
+    async fn step(&self, step: OwnStep, evidence: &mut Evidence) -> Result<(), Halt> {
+        let part = self.request(step).await;
         let text = part.injection.text();
         evidence.push(text.trim_start_matches(&format!("{}: ", self.node)).to_owned());
         if part.injection.is_installed() { Ok(()) } else { Err(Halt::Unsure) }
@@ -204,8 +209,12 @@ impl Conduct {
         let (began, limit) = (Instant::now(), self.recipe.start_timeout);
         let mut patience = Patience::new(&self.others, limit);
         self.step(OwnStep::Start, evidence).await?;
+        let mut last_try = Instant::now();
         while self.state() != NodeState::Running {
-            if patience.is_over() {
+            // Nothing starts a node again that has crashed, and the limit may be minutes.
+            let has_crashed = last_try.elapsed().min(patience.calm_time()) >= CRASHED_TIME;
+            if patience.is_over() || has_crashed {
+                let limit = if has_crashed { CRASHED_TIME } else { limit };
                 let (state, limit) = (self.state(), Nanos::from(limit));
                 evidence.push(format!("still {state} after {limit} without other faults"));
                 return Err(Halt::Unsure);
@@ -213,8 +222,15 @@ impl Conduct {
             patience.pause(LOOK_INTERVAL).await;
             if self.state() == NodeState::Down {
                 patience.pause(REPEAT_PAUSE).await;
-                self.step(OwnStep::Start, &mut Evidence::new()).await?;
+                let start = self.request(OwnStep::Start).await;
+                if !start.injection.is_installed() {
+                    return Err(Halt::Unsure);
+                }
+                if start.is_unchanged && self.state() == NodeState::Down {
+                    continue;
+                }
             }
+            last_try = Instant::now();
         }
         evidence.push(format!("ready in {}", Nanos::from(began.elapsed())));
         Ok(())

@@ -25,7 +25,12 @@ impl Patience<'_> {
     }
 
     pub(super) fn is_over(&self) -> bool {
-        self.calm_since.elapsed() >= self.limit
+        self.calm_time() >= self.limit
+    }
+
+    /// Time since the last other fault.
+    pub(super) fn calm_time(&self) -> Duration {
+        self.calm_since.elapsed()
     }
 
     /// Lets this time pass.
