@@ -17,8 +17,8 @@ rules:
   - { apiGroups: [""], resources: [pods/ephemeralcontainers], verbs: [get, patch] }
   - { apiGroups: [""], resources: [pods/log], verbs: [get] }
   - { apiGroups: [""], resources: [services], verbs: [list] }
-  # --nemesis delete-pod
-  - { apiGroups: [""], resources: [pods], verbs: [delete] }
+  # --nemesis delete-pod. Without watch, a crash during the deletion may stay unseen.
+  - { apiGroups: [""], resources: [pods], verbs: [delete, watch] }
 ---
 apiVersion: v1
 kind: ServiceAccount

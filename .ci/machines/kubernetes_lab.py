@@ -76,13 +76,13 @@ spec:
 """
 
 
-def until(what: str, holds: Callable[[], object], limit: float = 120) -> float:
+def until(what: str, holds: Callable[[], object], limit: float = 120, interval: float = 0) -> float:
     """Waits for a condition, and returns the seconds that this took."""
     began = time.monotonic()
     while not holds():
         assert time.monotonic() - began < limit, f"not within {limit} s: {what}"
         # Each call of kubectl takes processor time from the pods.
-        time.sleep(0.3 if limit <= 20 else 1.5)
+        time.sleep(interval or (0.3 if limit <= 20 else 1.5))
     return time.monotonic() - began
 
 
@@ -141,12 +141,12 @@ class Call:
         records = map(json.loads, self.stored("faults.jsonl").split("\n")[:-1])
         return list({it["planned"]["id"]: it for it in records if "planned" in it}.values())
 
-    def await_faults(self, count: int) -> None:
+    def await_faults(self, count: int, interval: float = 0) -> None:
         def are_installed() -> bool:
             assert self.process.poll() is None, (self.folder / "output").read_text()
             return sum(bool(it.get("installed")) for it in self.faults()) >= count
 
-        until("the faults are installed", are_installed)
+        until("the faults are installed", are_installed, interval=interval)
 
 
 class Lab:
@@ -205,10 +205,10 @@ class Lab:
         wrapper.chmod(0o755)
         wrapper.replace(self.folder / "kubectl")
 
-    def create_etcd(self, shares_processes: bool = True) -> None:
+    def create_etcd(self, shares_processes: bool = True, command: str = ETCD) -> None:
         members = "".join(MEMBER.replace("POD", pod) for pod in PODS).replace("SPACE", self.name)
         text = STATEFUL_SET.replace("SHARES", json.dumps(shares_processes))
-        self.apply(members + text.replace("IMAGE", ETCD_IMAGE).replace("ETCD", ETCD))
+        self.apply(members + text.replace("IMAGE", ETCD_IMAGE).replace("ETCD", command))
 
     def await_etcd(self) -> None:
         self.kubectl("wait statefulset/db --for jsonpath={.status.readyReplicas}=3 --timeout 180s")

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from kubernetes_lab import ETCD_IMAGE, PODS, REPOSITORY, Call, Lab, run_scenarios, until
+from kubernetes_lab import ETCD, ETCD_IMAGE, PODS, REPOSITORY, Call, Lab, run_scenarios, until
 
 WORK, CHOICE, REPETITIONS = Path(sys.argv[1]), sys.argv[2], int(sys.argv[3])
 NEW = f"--system {REPOSITORY}/systems/etcd --image {ETCD_IMAGE}"
@@ -188,6 +188,36 @@ def restart_before_deletion(lab: Lab) -> None:
     run.exits(2, "pod db-0 restarted after an exit that Kubernetes no longer shows")
 
 
+def crash_before_deletion(lab: Lab) -> None:
+    """The crash comes so late that the kubelet often has not reported it at the deletion."""
+    lab.create_etcd()
+    for _ in range(min(REPETITIONS, 3)):
+        lab.await_etcd()
+        deletion = {**fault(DELETE, "n1", 0, 3), "at": "2500ms"}
+        words = ["kubectl", "--context=rig", f"--namespace={lab.name}", "exec", "--stdin", "db-0"]
+        words += ["--container=etcd", "--", "sh", "-c", "read _ && kill -ABRT $(cat /data/pid)"]
+        with subprocess.Popen(words, stdin=subprocess.PIPE) as crash:
+            run = lab.run(f"{EXISTING} --time-limit 12s", fault(DELAY, "n2", 2, 2), deletion)
+            run.await_faults(1, interval=0.02)
+            crash.communicate(b"\n")
+        run.exits(1, "pod db-0 ended with exit status 2")
+
+
+def crash_during_deletion(lab: Lab) -> None:
+    crashes = "trap 'exit 139' TERM; " + ETCD.replace("exec ", "") + " & wait"
+    lab.create_etcd(command=crashes)
+    lab.await_etcd()
+    flags, deletion = f"{EXISTING} --time-limit 12s", fault(DELETE, "n1", 2, 3)
+    lab.run(flags, deletion).exits(1, "pod db-0 ended with exit status 139")
+    # The Role of earlier releases.
+    role = (REPOSITORY / "docs/kubernetes-role.yaml").read_text()
+    lab.apply(role.replace("[delete, watch]", "[delete]"))
+    lab.await_etcd()
+    run = lab.run(flags, deletion)
+    assert run.process.wait(600) in (0, 1)
+    assert "unseen exits in deletions of db-0" in run.stored("run.json")
+
+
 def deletion_during_a_cut(lab: Lab) -> None:
     lab.create_etcd(shares_processes=False)
     lab.await_etcd()
@@ -220,6 +250,7 @@ def deletion_during_outages(lab: Lab) -> None:
     faults += [fault(KILL, "n1", 35, 4), fault(DELETE, "n1", 37, 10)]
     run = lab.run(f"{EXISTING} --time-limit 55s", *faults).exits(0)
     assert all(it.get("healed") for it in run.faults()[:2])
+    assert "unseen exits" not in run.stored("run.json")
     lab.await_etcd()
 
 
@@ -343,7 +374,8 @@ def bad_existing_pods(lab: Lab) -> None:
 
 SCENARIOS = [short, new_pods, clocks_and_disks, existing_pods, kills_last, deletion_during_a_cut]
 SCENARIOS += [guards, bad_input, bad_existing_pods, crash_and_interrupt, crash_without_status]
-SCENARIOS += [crash_without_restart, restart_before_deletion]
+SCENARIOS += [crash_without_restart, restart_before_deletion, crash_before_deletion]
+SCENARIOS += [crash_during_deletion]
 SCENARIOS += [deletion_during_outages, losses_in_existing_pods, losses_in_new_pods]
 
 run_scenarios(WORK, SCENARIOS, CHOICE)

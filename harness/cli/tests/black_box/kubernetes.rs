@@ -128,6 +128,17 @@ fn all_leaves_out_the_faults_that_pods_may_refuse() {
 }
 
 #[test]
+fn the_folder_of_the_manual_needs_no_process() {
+    let page = include_str!("../../../../docs/kubernetes.md");
+    let mut examples = page.split("```toml\n").filter_map(|it| it.split("```").next());
+    let folder = Tribunal::new();
+    let text = examples.find(|it| it.starts_with("name = ")).expect("an example of a folder");
+    let path = folder.file("system.toml", text).with_file_name("");
+    let flags = ETCD.replace("etcd", &path.to_string_lossy());
+    run(&format!("{NAMED} {flags} --dry-run"), ALLOWED, "").exits(0).prints("n1  db-0");
+}
+
+#[test]
 fn a_client_program_must_avoid_the_values_of_earlier_runs() {
     let folder = Tribunal::new();
     let run = |more: &str| {

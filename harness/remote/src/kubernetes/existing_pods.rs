@@ -129,6 +129,10 @@ impl Provider for ExistingPods {
                 let count = format!("{count}, of which kills explain {killed}");
                 facts.push((format!("restarts in {}", state.pod.name()), count));
             }
+            if let count @ 1.. = state.unseen_ends {
+                let count = format!("{count}; check that you may watch pods");
+                facts.push((format!("unseen exits in deletions of {}", state.pod.name()), count));
+            }
         }
         facts
     }

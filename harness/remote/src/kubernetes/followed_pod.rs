@@ -1,7 +1,7 @@
 //! The pod of one node and its replacements, each with an agent.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use serde_json::json;
@@ -15,15 +15,13 @@ use super::inside::POD_COMMAND;
 use super::kubectl::Kubectl;
 use super::owner::run_name;
 use super::pod::{POLL_INTERVAL, Pod, START_TIMEOUT, Wait, agent_security, text};
-use super::restarts::{Doubt, Restarts};
+use super::restarts::Restarts;
 use crate::channel::Stream;
 use crate::protocol::{Service, receive};
 use crate::{Network, Session};
 
 /// Time limit for the cluster to say why an agent is lost.
 const EXPLANATION_TIMEOUT: Duration = Duration::from_secs(3);
-/// Time limit for the cluster to show a pod before its deletion, and at the end of a run.
-const LOOK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Means by which a run reaches its pods.
 #[derive(Clone)]
@@ -74,27 +72,6 @@ impl Access {
             }
         })
     }
-
-    /// Waits for the pod that replaces a deleted one, until it has an address.
-    async fn successor(&self, old: &Pod) -> Result<Pod, ClusterError> {
-        let (began, mut created) = (Instant::now(), None);
-        while began.elapsed() < START_TIMEOUT {
-            sleep(POLL_INTERVAL).await;
-            let pod = self.kubectl.pod(old.name()).await?;
-            if pod.0.is_null() || pod.uid() == old.uid() {
-                continue;
-            }
-            if pod.owner() != old.owner() {
-                return Err(pod.refusal("has another owner now", "run again"));
-            }
-            if !text(&pod.0, "/status/podIP").is_empty() {
-                return Ok(pod);
-            }
-            created.get_or_insert_with(Wait::begin).check(&self.kubectl, &pod, &[]).await?;
-        }
-        let what = format!("was not replaced within {} s", START_TIMEOUT.as_secs());
-        Err(old.refusal(&what, "see the events of its StatefulSet"))
-    }
 }
 
 #[derive(Clone, PartialEq, Eq)]
@@ -114,6 +91,8 @@ pub(super) struct State {
     pub(super) pod: Pod,
     pub(super) session: Session,
     pub(super) deletions: u32,
+    /// Number of deletions in which the cluster did not show how the container ended.
+    pub(super) unseen_ends: u32,
     /// Time from the latest deletion until the new pod had all faults.
     pub(super) outage: Nanos,
     pub(super) restarts: Restarts,
@@ -123,6 +102,8 @@ pub(super) struct State {
 pub(super) struct FollowedPod {
     pub(super) access: Access,
     pub(super) name: String,
+    /// Port for clients, from the first launch on.
+    pub(super) port: OnceLock<u16>,
     pub(super) state: watch::Sender<State>,
     /// Stream that keeps the system's processes stopped, during a kill or a pause.
     hold: Mutex<Option<Stream>>,
@@ -132,8 +113,9 @@ impl FollowedPod {
     pub(super) fn new(access: Access, pod: Pod, session: Session) -> FollowedPod {
         let (name, phase, outage) = (pod.name().into(), Phase::Attached, Nanos::ZERO);
         let restarts = Restarts::since(&pod, &access.container);
-        let state = State { phase, pod, session, deletions: 0, outage, restarts };
-        FollowedPod { access, name, state: watch::Sender::new(state), hold: Mutex::default() }
+        let state = State { phase, pod, session, deletions: 0, unseen_ends: 0, outage, restarts };
+        let (port, state) = (OnceLock::new(), watch::Sender::new(state));
+        FollowedPod { access, name, port, state, hold: Mutex::default() }
     }
 
     /// Waits for a state. Cancel safe.
@@ -154,38 +136,6 @@ impl FollowedPod {
 
     pub(super) fn note_restarts(&self, now: &Pod) {
         self.state.send_modify(|it| it.restarts.note(now, &self.access.container));
-    }
-
-    /// Looks at the pod a last time, and describes a restart that the run could not handle.
-    pub(super) async fn unexplained_restart(&self) -> Option<String> {
-        self.look().await;
-        let what = match self.state.borrow().restarts.doubt()? {
-            Doubt::Crash(code) => format!("ended with exit status {code}"),
-            Doubt::NoStatus => "restarted after an exit that Kubernetes no longer shows".into(),
-            Doubt::NotShown => "may have restarted: the cluster does not show it".into(),
-        };
-        Some(format!("pod {} {what}", self.name))
-    }
-
-    /// Notes the restarts until now, which the reader of the log sees only after a second or more.
-    /// Asks again after an error, but does not wait for a lost pod.
-    async fn look(&self) {
-        let ask = async {
-            loop {
-                match self.access.kubectl.pod(&self.name).await {
-                    Ok(now) => return now,
-                    Err(_) => sleep(POLL_INTERVAL).await,
-                }
-            }
-        };
-        let now = tokio::select! {
-            now = timeout(LOOK_TIMEOUT, ask) => now.ok(),
-            _ = self.until(&|_| false) => None,
-        };
-        match now {
-            Some(now) => self.note_restarts(&now),
-            None => self.state.send_modify(|it| it.restarts.note_failed_look()),
-        }
     }
 
     /// Deletes the pod whenever a fault asks for it, until the agent is lost in another way.
@@ -227,8 +177,10 @@ impl FollowedPod {
             it.restarts.note_deletion();
         });
         let began = Instant::now();
-        let pod = self.access.successor(old).await?;
-        let (address, session) = (pod.address()?, self.access.add_agent(&pod).await?);
+        let (pod, last) = self.successor(old).await?;
+        let address = pod.address()?;
+        let (session, ()) = tokio::join!(self.access.add_agent(&pod), self.note_end(&last));
+        let session = session?;
         self.state.send_modify(|it| (it.pod, it.session) = (pod, session.clone()));
         let failed =
             |why| old.refusal(&format!("does not get its faults again: {why}"), "run again");
@@ -239,6 +191,31 @@ impl FollowedPod {
         self.state
             .send_modify(|it| (it.phase, it.outage) = (Phase::Attached, began.elapsed().into()));
         Ok(())
+    }
+
+    /// Waits for the pod that replaces a deleted one, until it has an address. Also returns the
+    /// last state of the deleted one.
+    async fn successor(&self, old: &Pod) -> Result<(Pod, Pod), ClusterError> {
+        let (began, mut created, mut last) = (Instant::now(), None, old.clone());
+        let kubectl = &self.access.kubectl;
+        while began.elapsed() < START_TIMEOUT {
+            let pod = kubectl.pod(old.name()).await?;
+            if pod.uid() == old.uid() {
+                self.note_restarts(&pod);
+                last = pod;
+            } else if !pod.0.is_null() {
+                if pod.owner() != old.owner() {
+                    return Err(pod.refusal("has another owner now", "run again"));
+                }
+                if !text(&pod.0, "/status/podIP").is_empty() {
+                    return Ok((pod, last));
+                }
+                created.get_or_insert_with(Wait::begin).check(kubectl, &pod, &[]).await?;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        let what = format!("was not replaced within {} s", START_TIMEOUT.as_secs());
+        Err(old.refusal(&what, "see the events of its StatefulSet"))
     }
 
     async fn open_hold(&self, kills: bool) -> io::Result<(Stream, u64)> {

@@ -4,6 +4,7 @@ mod existing_pods;
 mod followed_pod;
 mod inside;
 mod kubectl;
+mod late_exits;
 mod new_pods;
 mod owner;
 mod pod;

@@ -38,8 +38,16 @@ impl Exit {
     /// Whether a signal that the kubelet never sends, such as SIGSEGV, ended the process.
     fn is_by_defect(self) -> bool {
         use libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
-        let signal = self.status.map(|it| i32::from(it as u8) - 128);
-        matches!(signal, Some(SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV))
+        matches!(self.signal(), Some(SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV))
+    }
+
+    /// Whether a signal ended the process that a person, the kubelet or a lack of memory may send.
+    pub(super) fn is_from_outside(self) -> bool {
+        matches!(self.signal(), Some(libc::SIGKILL | libc::SIGTERM))
+    }
+
+    fn signal(self) -> Option<i32> {
+        self.status.map(|it| i32::from(it as u8) - 128)
     }
 }
 
@@ -100,13 +108,17 @@ impl Pod {
         if is_invented(now) {
             return vec![Exit { number: restarts, status: None }];
         }
+        // So does the runtime, for a process that it has lost or could not start.
+        let is_of_runtime = |end: &Value| {
+            matches!(text(end, "/reason"), "Unknown" | "StartError" | "ContainerCannotRun")
+        };
         // While a restart is delayed, the last state is that of the current container.
         let is_delayed =
             last["containerID"].is_string() && last["containerID"] == status["containerID"];
         let (previous, current) = if is_delayed { (&Value::Null, last) } else { (last, now) };
         let exit = |number, end: &Value| Exit {
             number,
-            status: end["exitCode"].as_i64().filter(|_| !is_invented(end)),
+            status: end["exitCode"].as_i64().filter(|_| !is_invented(end) && !is_of_runtime(end)),
         };
         let current = current.is_object().then(|| exit(restarts + 1, current));
         // The kubelet itself ends the containers of a pod that it removes.
@@ -118,9 +130,13 @@ impl Pod {
     /// the kubelet's SIGTERM may then cause any ordinary status.
     pub(super) fn crash(&self, name: &str, exit: Exit) -> Option<i32> {
         let code = exit.status? as u8;
-        let is_probed =
-            ["livenessProbe", "startupProbe"].iter().any(|it| self.container(name)[it].is_object());
-        (exit.is_by_defect() || !is_probed && (1..128).contains(&code)).then_some(code.into())
+        let is_own = !self.is_probed(name) && !exit.is_from_outside();
+        (exit.is_by_defect() || is_own).then_some(code.into())
+    }
+
+    /// Whether the kubelet ends this container if it does not answer.
+    pub(super) fn is_probed(&self, name: &str) -> bool {
+        ["livenessProbe", "startupProbe"].iter().any(|it| self.container(name)[it].is_object())
     }
 
     fn statuses(&self) -> Vec<&Value> {
@@ -315,7 +331,10 @@ mod tests {
             Pod(json!({"spec": spec})).crash("a", Exit { number: 1, status: Some(code) })
         };
         assert_eq!([1, 139].map(|code| crash("livenessProbe", code)), [None, Some(139)]);
-        assert_eq!([1, 137, 143].map(|code| crash("readinessProbe", code)), [Some(1), None, None]);
+        assert_eq!([137, 143].map(|code| crash("readinessProbe", code)), [None, None]);
+        for code in [0, 1, 141, 200, 255] {
+            assert_eq!(crash("readinessProbe", code), Some(code as i32));
+        }
     }
 
     #[test]

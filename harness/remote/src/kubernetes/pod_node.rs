@@ -46,6 +46,7 @@ impl Launcher for PodLauncher {
             pod.until(&|it| it.phase == Phase::Attached).await.map_err(failed)?;
             pod.state.send_modify(|it| it.restarts.note_launch());
             let (deletions, address) = (pod.state.borrow().deletions, context.addresses.client);
+            pod.port.get_or_init(|| address.port());
             let node = PodNode { pod: Arc::clone(&pod), address, deletions, is_killed: false };
             if self.reader.is_empty() {
                 let log = self.logs.stderr().without_secrets(&spec.secrets);
@@ -131,7 +132,8 @@ impl PodNode {
         if self.is_killed {
             return Some(End { code: None, is_killed: true, words: "SIGKILL".into() });
         }
-        let crash = state.restarts.crash.map(|code| exit(code, format!("exit status {code}")));
+        let when = if state.restarts.is_crash_earlier { " (before this start)" } else { "" };
+        let crash = state.restarts.crash.map(|it| exit(it, format!("exit status {it}{when}")));
         (state.deletions > self.deletions).then(|| exit(0, "its deletion".into())).or(crash)
     }
 }

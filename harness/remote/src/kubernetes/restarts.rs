@@ -19,6 +19,8 @@ pub(super) struct Restarts {
     pub(super) killed: u64,
     /// Exit status of a crash of the current incarnation.
     pub(super) crash: Option<i32>,
+    /// Whether that crash came before the launch of the incarnation, around a kill or a deletion.
+    pub(super) is_crash_earlier: bool,
     /// Whether a kill or a deletion has ended the current incarnation.
     is_ended_by_fault: bool,
     /// Cause of the first restart of which the run has not learnt in time.
@@ -38,8 +40,10 @@ struct Seen {
 /// Reason for which a restart keeps a run from being *valid*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Doubt {
-    /// A crash with this exit status, which the history does not have.
+    /// A crash with this exit status, which showed only at the end of the run.
     Crash(i32),
+    /// SIGKILL or SIGTERM, with this exit status, which neither a kill nor a probe explains.
+    Signal(i64),
     /// The exit status is lost, and no kill explains the restart.
     NoStatus,
     /// The cluster did not show the pod when the run had to look at it.
@@ -64,11 +68,17 @@ impl Restarts {
         self.is_ended_by_fault = true;
     }
 
-    /// Begins a new incarnation. If a fault ended the last one, nothing has reported its crash.
+    /// Whether a fault or a crash has ended the current incarnation.
+    pub(super) const fn is_down(&self) -> bool {
+        self.is_ended_by_fault || self.crash.is_some()
+    }
+
+    /// Begins a new incarnation. If a fault ended the last one, nothing has reported a crash that
+    /// has shown since, so the new one ends with it.
     pub(super) fn note_launch(&mut self) {
         let is_unreported = std::mem::take(&mut self.is_ended_by_fault);
-        let unreported = self.crash.take().filter(|_| is_unreported);
-        self.doubt = self.doubt.or(unreported.map(Doubt::Crash));
+        self.crash = self.crash.filter(|_| is_unreported);
+        self.is_crash_earlier = self.crash.is_some();
     }
 
     /// Notes that the cluster did not show the pod before its deletion or at the end of the run.
@@ -91,6 +101,10 @@ impl Restarts {
             (self.count, self.killed) = (self.count + more, self.killed + killed);
             if without_status > 0 && killed < maybe_killed {
                 self.doubt = self.doubt.or(Some(Doubt::NoStatus));
+            }
+            let is_killed = exit.status == Some(KILLED) && killed == maybe_killed;
+            if exit.is_from_outside() && !is_killed && !pod.is_probed(container) {
+                self.doubt = self.doubt.or(exit.status.map(Doubt::Signal));
             }
             self.crash = self.crash.or(pod.crash(container, exit));
         }
@@ -186,7 +200,8 @@ mod tests {
     #[test]
     fn a_restart_without_an_exit_status_may_hide_a_crash() {
         let invented = json!({"exitCode": 137, "reason": "ContainerStatusUnknown"});
-        for state in [(6, Value::Null), (6, invented), (7, exit(0))] {
+        let lost = json!({"exitCode": 255, "reason": "Unknown"});
+        for state in [(6, Value::Null), (6, invented), (6, lost), (7, exit(143))] {
             let doubt = after(0, std::slice::from_ref(&state)).doubt();
             assert_eq!(doubt, Some(Doubt::NoStatus), "{state:?}");
         }
@@ -225,7 +240,20 @@ mod tests {
         deleted.note_deletion();
         for mut restarts in [after(1, &[(6, exit(134))]), deleted] {
             restarts.note_launch();
-            assert_eq!((restarts.crash, restarts.doubt()), (None, Some(Doubt::Crash(134))));
+            assert_eq!((restarts.crash, restarts.is_crash_earlier), (Some(134), true));
+            restarts.note_launch();
+            assert_eq!((restarts.crash, restarts.doubt()), (None, None));
         }
+    }
+
+    #[test]
+    fn a_signal_from_outside_needs_a_kill_or_a_probe() {
+        let doubt = |kills, code| after(kills, &[(6, exit(code))]).doubt();
+        assert_eq!([doubt(0, 137), doubt(1, 143)], [137, 143].map(|it| Some(Doubt::Signal(it))));
+        assert_eq!(doubt(1, 137), None);
+        let (mut restarts, mut probed) = (after(0, &[]), pod("a", 6, exit(137)));
+        probed.0["spec"] = json!({"containers": [{"name": "db", "livenessProbe": {}}]});
+        restarts.note(&probed, "db");
+        assert_eq!((restarts.count, restarts.doubt()), (1, None));
     }
 }

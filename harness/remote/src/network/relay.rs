@@ -16,7 +16,7 @@ use crate::protocol::{Service, receive};
 const HALF_CLOSED_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Connects from the agent's machine.
-pub(super) async fn dial(session: &Session, address: SocketAddr) -> io::Result<Stream> {
+pub(crate) async fn dial(session: &Session, address: SocketAddr) -> io::Result<Stream> {
     let mut stream = session.open(&Service::Dial(address));
     match receive(&mut stream).await {
         Ok(0) => Ok(stream),

@@ -27,6 +27,10 @@ impl Reader<'_> {
         if processes.get_ref().is_empty() {
             let table = if are_named(self.names.groups) { "group.process" } else { "process" };
             let help = format!("add a [[{table}]] with the program of a node");
+            let help = match table {
+                "process" => help + ", or write cluster = \"kubernetes\" for pods that run already",
+                _ => help,
+            };
             return Err(self.error(processes.span(), "the nodes have no process", help));
         }
         let mut names = BTreeSet::new();
