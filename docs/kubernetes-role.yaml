@@ -8,7 +8,7 @@ rules:
   - { apiGroups: [""], resources: [namespaces], verbs: [get] }
   - { apiGroups: [""], resources: [pods], verbs: [get, list] }
   - { apiGroups: [""], resources: [pods/exec], verbs: [create, get] }
-  # Optional: to wait while an autoscaler adds a machine.
+  # Optional: to wait while an autoscaler adds a machine, and to see that a probe caused a restart.
   - { apiGroups: [""], resources: [events], verbs: [list] }
   # Pods that a run creates.
   - { apiGroups: [""], resources: [pods], verbs: [create] }

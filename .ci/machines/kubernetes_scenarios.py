@@ -218,6 +218,22 @@ def crash_during_deletion(lab: Lab) -> None:
     assert "unseen exits in deletions of db-0" in run.stored("run.json")
 
 
+def restarts_with_a_probe(lab: Lab) -> None:
+    lab.create_etcd()
+    probe = {"httpGet": {"path": "/version", "port": 2379}, "periodSeconds": 1}
+    probe |= {"initialDelaySeconds": 5, "failureThreshold": 4}
+    spec = {"containers": [{"name": "etcd", "livenessProbe": probe}]}
+    lab.kubectl("patch statefulset db -p", json.dumps({"spec": {"template": {"spec": spec}}}))
+    lab.kubectl("rollout status statefulset/db --timeout 180s")
+    run = lab.run(f"{EXISTING} --time-limit 20s", fault(PAUSE, "n1", 1, 14)).exits(0)
+    assert "restarts in db-0" in run.stored("run.json")
+    lab.await_etcd()
+    run = lab.run(f"{EXISTING} --time-limit 12s", fault(DELAY, "n2", 0, 2))
+    run.await_faults(1)
+    lab.shell("db-1", "kill -ABRT $(cat /data/pid)", "etcd")
+    run.exits(2, "pod db-1 ended with exit status 2, and no event shows")
+
+
 def deletion_during_a_cut(lab: Lab) -> None:
     lab.create_etcd(shares_processes=False)
     lab.await_etcd()
@@ -375,7 +391,7 @@ def bad_existing_pods(lab: Lab) -> None:
 SCENARIOS = [short, new_pods, clocks_and_disks, existing_pods, kills_last, deletion_during_a_cut]
 SCENARIOS += [guards, bad_input, bad_existing_pods, crash_and_interrupt, crash_without_status]
 SCENARIOS += [crash_without_restart, restart_before_deletion, crash_before_deletion]
-SCENARIOS += [crash_during_deletion]
+SCENARIOS += [crash_during_deletion, restarts_with_a_probe]
 SCENARIOS += [deletion_during_outages, losses_in_existing_pods, losses_in_new_pods]
 
 run_scenarios(WORK, SCENARIOS, CHOICE)

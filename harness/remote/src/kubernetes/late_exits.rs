@@ -8,7 +8,7 @@ use serde_json::{Deserializer, Value};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::followed_pod::FollowedPod;
-use super::pod::{POLL_INTERVAL, Pod, text};
+use super::pod::{POLL_INTERVAL, Pod, list, text};
 use super::restarts::Doubt;
 use crate::network::relay::dial;
 
@@ -27,6 +27,9 @@ impl FollowedPod {
         let what = match self.state.borrow().restarts.doubt()? {
             Doubt::Crash(code) => format!("ended with exit status {code}"),
             Doubt::Signal(code) => format!("was ended from outside, with exit status {code}"),
+            Doubt::NoFailedProbe(code) => {
+                format!("ended with exit status {code}, and no event shows that a probe had failed")
+            }
             Doubt::NoStatus => "restarted after an exit that Kubernetes no longer shows".into(),
             Doubt::NotShown => "may have restarted: the cluster does not show it".into(),
         };
@@ -59,7 +62,29 @@ impl FollowedPod {
             _ = self.until(&|_| false) => false,
         };
         if !is_shown {
-            self.state.send_modify(|it| it.restarts.note_failed_look());
+            self.state.send_modify(|it| it.restarts.note_doubt(Doubt::NotShown));
+        }
+        self.ask_for_failed_probe().await;
+    }
+
+    /// Doubts an exit in a container with a probe, unless the kubelet has stopped that process or a
+    /// later one. Events can get lost, so a missing one proves no crash.
+    async fn ask_for_failed_probe(&self) {
+        let mut exit = None;
+        self.state.send_modify(|it| exit = it.restarts.maybe_probed.take());
+        let Some((status, started)) = exit else { return };
+        let selector = format!(
+            "--field-selector=reason=Killing,involvedObject.uid={},\
+             involvedObject.fieldPath=spec.containers{{{}}}",
+            self.state.borrow().pod.uid(),
+            self.access.container
+        );
+        let args = ["get", "events", &selector];
+        let events = timeout(LOOK_TIMEOUT, self.access.kubectl.json(&args, &[])).await;
+        let events = events.ok().and_then(Result::ok).unwrap_or_default();
+        // Both times are in UTC and in one format.
+        if !list(&events, "/items").iter().any(|it| text(it, "/lastTimestamp") >= &*started) {
+            self.state.send_modify(|it| it.restarts.note_doubt(Doubt::NoFailedProbe(status)));
         }
     }
 

@@ -26,15 +26,17 @@ const GROWTH_EVENTS: [&str; 2] = ["TriggeredScaleUp", "Nominated"];
 pub(super) struct Pod(pub(super) Value);
 
 /// End of a container's process.
-#[derive(Clone, Copy)]
-pub(super) struct Exit {
+#[derive(Clone, Copy, Default)]
+pub(super) struct Exit<'a> {
     /// Number of the container's exits in its pod, up to this one.
     pub(super) number: u64,
     /// Exit status, if the cluster still knows it.
     pub(super) status: Option<i64>,
+    /// Start of the process, in the kubelet's time.
+    pub(super) started: &'a str,
 }
 
-impl Exit {
+impl Exit<'_> {
     /// Whether a signal that the kubelet never sends, such as SIGSEGV, ended the process.
     fn is_by_defect(self) -> bool {
         use libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
@@ -99,14 +101,14 @@ impl Pod {
     /// The latest exits of a container, the older first.
     ///
     /// The kubelet counts an exit only when it restarts the container, up to five minutes later.
-    pub(super) fn exits(&self, name: &str) -> Vec<Exit> {
+    pub(super) fn exits(&self, name: &str) -> Vec<Exit<'_>> {
         let status = self.status(name);
         let restarts = status["restartCount"].as_u64().unwrap_or(0);
         let (now, last) = (&status["state"]["terminated"], &status["lastState"]["terminated"]);
         // If the kubelet cannot find a container, it invents a status and counts the exit at once.
         let is_invented = |end: &Value| end["reason"] == "ContainerStatusUnknown";
         if is_invented(now) {
-            return vec![Exit { number: restarts, status: None }];
+            return vec![Exit { number: restarts, ..Exit::default() }];
         }
         // So does the runtime, for a process that it has lost or could not start.
         let is_of_runtime = |end: &Value| {
@@ -116,7 +118,8 @@ impl Pod {
         let is_delayed =
             last["containerID"].is_string() && last["containerID"] == status["containerID"];
         let (previous, current) = if is_delayed { (&Value::Null, last) } else { (last, now) };
-        let exit = |number, end: &Value| Exit {
+        let exit = |number, end| Exit {
+            started: text(end, "/startedAt"),
             number,
             status: end["exitCode"].as_i64().filter(|_| !is_invented(end) && !is_of_runtime(end)),
         };
@@ -128,7 +131,7 @@ impl Pod {
 
     /// The status of an exit, if it was certainly a crash. A cut or a pause can fail a probe, and
     /// the kubelet's SIGTERM may then cause any ordinary status.
-    pub(super) fn crash(&self, name: &str, exit: Exit) -> Option<i32> {
+    pub(super) fn crash(&self, name: &str, exit: Exit<'_>) -> Option<i32> {
         let code = exit.status? as u8;
         let is_own = !self.is_probed(name) && !exit.is_from_outside();
         (exit.is_by_defect() || is_own).then_some(code.into())
@@ -328,7 +331,8 @@ mod tests {
     fn an_end_that_the_kubelet_may_have_caused_is_no_crash() {
         let crash = |probe: &str, code: i64| {
             let spec = json!({"containers": [{"name": "a", probe: {}}]});
-            Pod(json!({"spec": spec})).crash("a", Exit { number: 1, status: Some(code) })
+            Pod(json!({"spec": spec}))
+                .crash("a", Exit { number: 1, status: Some(code), started: "" })
         };
         assert_eq!([1, 139].map(|code| crash("livenessProbe", code)), [None, Some(139)]);
         assert_eq!([137, 143].map(|code| crash("readinessProbe", code)), [None, None]);

@@ -25,6 +25,9 @@ pub(super) struct Restarts {
     is_ended_by_fault: bool,
     /// Cause of the first restart of which the run has not learnt in time.
     doubt: Option<Doubt>,
+    /// Status and start of the latest process that a failed probe may have ended, until the run has
+    /// asked the cluster.
+    pub(super) maybe_probed: Option<(i64, String)>,
     /// By the id of the pod.
     pods: BTreeMap<String, Seen>,
 }
@@ -44,6 +47,8 @@ pub(super) enum Doubt {
     Crash(i32),
     /// SIGKILL or SIGTERM, with this exit status, which neither a kill nor a probe explains.
     Signal(i64),
+    /// An exit with this status in a container with a probe, of whose failure no event tells.
+    NoFailedProbe(i64),
     /// The exit status is lost, and no kill explains the restart.
     NoStatus,
     /// The cluster did not show the pod when the run had to look at it.
@@ -81,9 +86,9 @@ impl Restarts {
         self.is_crash_earlier = self.crash.is_some();
     }
 
-    /// Notes that the cluster did not show the pod before its deletion or at the end of the run.
-    pub(super) fn note_failed_look(&mut self) {
-        self.doubt = self.doubt.or(Some(Doubt::NotShown));
+    /// Notes a reason against *valid*, unless there is an earlier one.
+    pub(super) fn note_doubt(&mut self, doubt: Doubt) {
+        self.doubt = self.doubt.or(Some(doubt));
     }
 
     /// Counts the new restarts of a pod, with one that the kubelet still delays.
@@ -103,10 +108,14 @@ impl Restarts {
                 self.doubt = self.doubt.or(Some(Doubt::NoStatus));
             }
             let is_killed = exit.status == Some(KILLED) && killed == maybe_killed;
-            if exit.is_from_outside() && !is_killed && !pod.is_probed(container) {
-                self.doubt = self.doubt.or(exit.status.map(Doubt::Signal));
+            let crash = pod.crash(container, exit);
+            self.crash = self.crash.or(crash);
+            match exit.status.filter(|_| !is_killed && crash.is_none()) {
+                Some(status) if pod.is_probed(container) => {
+                    self.maybe_probed = Some((status, exit.started.to_owned()));
+                }
+                status => self.doubt = self.doubt.or(status.map(Doubt::Signal)),
             }
-            self.crash = self.crash.or(pod.crash(container, exit));
         }
     }
 
@@ -254,6 +263,6 @@ mod tests {
         let (mut restarts, mut probed) = (after(0, &[]), pod("a", 6, exit(137)));
         probed.0["spec"] = json!({"containers": [{"name": "db", "livenessProbe": {}}]});
         restarts.note(&probed, "db");
-        assert_eq!((restarts.count, restarts.doubt()), (1, None));
+        assert_eq!((restarts.doubt(), restarts.maybe_probed), (None, Some((137, String::new()))));
     }
 }
