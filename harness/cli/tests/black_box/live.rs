@@ -237,7 +237,7 @@ fn long_test_repeated_commands_without_sessions_are_found() {
     };
     // Timing decides whether a repeated append or a repeated put shows first.
     let shown = run(&["--bug", "session.none"]).exits(1).stdout;
-    let signs = ["duplicate append", "took effect more than once"];
+    let signs = ["Duplicate append", "took effect more than once"];
     assert!(signs.iter().any(|sign| shown.contains(sign)), "{shown}");
     run(&[]).exits(0).prints("VALID");
 }
