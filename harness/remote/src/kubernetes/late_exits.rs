@@ -42,8 +42,8 @@ impl FollowedPod {
         let began = Instant::now();
         let ask = async {
             loop {
-                // An open port proves nothing unless a later look at the pod shows no restart. It
-                // is tried again, because that look takes time.
+                // A restarted process opens the port too, so ask for the pod afterwards. Then try
+                // the port again, because the process may have crashed during that request.
                 let listened = self.listens().await;
                 if let Ok(now) = self.access.kubectl.pod(&self.name).await {
                     self.note_restarts(&now);

@@ -21,7 +21,7 @@ use crate::{ActiveFaults, Cause, DriverEvent, DriverEvents};
 
 /// Pause before a command or a start is repeated.
 const REPEAT_PAUSE: Duration = Duration::from_millis(500);
-/// Time after which a node that stays down, although no other fault keeps it so, is given up.
+/// Time for which a heal waits for a node that stays down while no other fault is in force.
 const CRASHED_TIME: Duration = Duration::from_secs(5);
 /// Exit statuses by which a shell says that it cannot execute a program.
 const NOT_EXECUTED: [i32; 2] = [126, 127];

@@ -58,6 +58,7 @@ fn an_allowed_stale_read_hides_no_append_lost_between_others() {
 }
 
 /// Failures of a key with these changes and then this read, in a run that allows these anomalies.
+/// In `changes`, `a!` is a put and `b` an append.
 fn failures_of_text(allows: &[&str], changes: &str, read: &str) -> Vec<String> {
     let change = |it: &str| {
         let function = if it.ends_with('!') { "put" } else { "append" };

@@ -112,7 +112,8 @@ pub(in crate::run) struct Outcomes {
 }
 
 impl Outcomes {
-    /// Outcomes of a kind that counts as if it had worked once, at the start.
+    /// Outcomes with one success at time zero, for a node that has not yet accepted a change which
+    /// others have. The run counts failures only after a success.
     pub(super) fn of_presumed_success() -> Outcomes {
         Outcomes { successes: 1, ..Outcomes::default() }
     }

@@ -64,8 +64,8 @@ impl<'a> Recovery<'a> {
         ends.fold(self.awaited, Nanos::max).since(self.healed).since(self.idle_time())
     }
 
-    /// Last part of the wait for every function, in which no function was stuck and no node that
-    /// serves still owed its first answer. Other failures may be those of a healthy system.
+    /// Last part of the wait for every function, in which no function was stuck and each serving
+    /// node with a client had answered. A healthy system has other failures too.
     fn idle_time(&self) -> Nanos {
         if self.first_answers.is_empty() {
             return Nanos::ZERO;
