@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::followed_pod::FollowedPod;
 use super::pod::{POLL_INTERVAL, Pod, list, text};
+use super::probes::unexplained_status;
 use super::restarts::Doubt;
 use crate::network::relay::dial;
 
@@ -67,12 +68,14 @@ impl FollowedPod {
         self.ask_for_failed_probe().await;
     }
 
-    /// Doubts an exit in a container with a probe, unless the kubelet has stopped that process or a
-    /// later one. Events can get lost, so a missing one proves no crash.
+    /// Doubts an exit in a container with a probe, unless the kubelet has stopped that process.
+    /// Events can get lost, so a missing one proves no crash.
     async fn ask_for_failed_probe(&self) {
-        let mut exit = None;
-        self.state.send_modify(|it| exit = it.restarts.maybe_probed.take());
-        let Some((status, started)) = exit else { return };
+        let mut exits = Vec::new();
+        self.state.send_modify(|it| exits = std::mem::take(&mut it.restarts.maybe_probed));
+        if exits.is_empty() {
+            return;
+        }
         let selector = format!(
             "--field-selector=reason=Killing,involvedObject.uid={},\
              involvedObject.fieldPath=spec.containers{{{}}}",
@@ -82,8 +85,7 @@ impl FollowedPod {
         let args = ["get", "events", &selector];
         let events = timeout(LOOK_TIMEOUT, self.access.kubectl.json(&args, &[])).await;
         let events = events.ok().and_then(Result::ok).unwrap_or_default();
-        // Both times are in UTC and in one format.
-        if !list(&events, "/items").iter().any(|it| text(it, "/lastTimestamp") >= &*started) {
+        if let Some(status) = unexplained_status(&exits, list(&events, "/items")) {
             self.state.send_modify(|it| it.restarts.note_doubt(Doubt::NoFailedProbe(status)));
         }
     }

@@ -10,6 +10,7 @@ mod owner;
 mod pod;
 mod pod_log;
 mod pod_node;
+mod probes;
 mod restarts;
 mod rights;
 mod selection;

@@ -32,8 +32,8 @@ pub(super) struct Exit<'a> {
     pub(super) number: u64,
     /// Exit status, if the cluster still knows it.
     pub(super) status: Option<i64>,
-    /// Start of the process, in the kubelet's time.
-    pub(super) started: &'a str,
+    /// Start and end of the process, in the kubelet's time.
+    pub(super) lifetime: [&'a str; 2],
 }
 
 impl Exit<'_> {
@@ -119,7 +119,7 @@ impl Pod {
             last["containerID"].is_string() && last["containerID"] == status["containerID"];
         let (previous, current) = if is_delayed { (&Value::Null, last) } else { (last, now) };
         let exit = |number, end| Exit {
-            started: text(end, "/startedAt"),
+            lifetime: ["/startedAt", "/finishedAt"].map(|it| text(end, it)),
             number,
             status: end["exitCode"].as_i64().filter(|_| !is_invented(end) && !is_of_runtime(end)),
         };
@@ -332,7 +332,7 @@ mod tests {
         let crash = |probe: &str, code: i64| {
             let spec = json!({"containers": [{"name": "a", probe: {}}]});
             Pod(json!({"spec": spec}))
-                .crash("a", Exit { number: 1, status: Some(code), started: "" })
+                .crash("a", Exit { number: 1, status: Some(code), lifetime: [""; 2] })
         };
         assert_eq!([1, 139].map(|code| crash("livenessProbe", code)), [None, Some(139)]);
         assert_eq!([137, 143].map(|code| crash("readinessProbe", code)), [None, None]);

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::pod::Pod;
+use super::probes::ProbedExit;
 
 /// Exit status of a container that got SIGKILL.
 const KILLED: i64 = 128 + libc::SIGKILL as i64;
@@ -25,9 +26,8 @@ pub(super) struct Restarts {
     is_ended_by_fault: bool,
     /// Cause of the first restart of which the run has not learnt in time.
     doubt: Option<Doubt>,
-    /// Status and start of the latest process that a failed probe may have ended, until the run has
-    /// asked the cluster.
-    pub(super) maybe_probed: Option<(i64, String)>,
+    /// Exits that a failed probe may have caused, until the run has asked the cluster.
+    pub(super) maybe_probed: Vec<ProbedExit>,
     /// By the id of the pod.
     pods: BTreeMap<String, Seen>,
 }
@@ -112,7 +112,8 @@ impl Restarts {
             self.crash = self.crash.or(crash);
             match exit.status.filter(|_| !is_killed && crash.is_none()) {
                 Some(status) if pod.is_probed(container) => {
-                    self.maybe_probed = Some((status, exit.started.to_owned()));
+                    let lifetime = exit.lifetime.map(str::to_owned);
+                    self.maybe_probed.push(ProbedExit { status, lifetime });
                 }
                 status => self.doubt = self.doubt.or(status.map(Doubt::Signal)),
             }
@@ -263,6 +264,9 @@ mod tests {
         let (mut restarts, mut probed) = (after(0, &[]), pod("a", 6, exit(137)));
         probed.0["spec"] = json!({"containers": [{"name": "db", "livenessProbe": {}}]});
         restarts.note(&probed, "db");
-        assert_eq!((restarts.doubt(), restarts.maybe_probed), (None, Some((137, String::new()))));
+        probed.0["status"] = pod("a", 7, exit(143)).0["status"].take();
+        restarts.note(&probed, "db");
+        let statuses: Vec<_> = restarts.maybe_probed.iter().map(|it| it.status).collect();
+        assert_eq!((restarts.doubt(), statuses), (None, vec![137, 143]));
     }
 }
