@@ -40,6 +40,28 @@ impl CommandRunner {
         CommandRunner { host, context, endpoint, folder, log: OnceLock::new(), assertions: None }
     }
 
+    /// A runner for a test in which no command runs.
+    #[cfg(test)]
+    pub(crate) fn without_host(node: tribunal_history::NodeId) -> CommandRunner {
+        let endpoint = SocketAddr::from(([127, 0, 0, 1], 0));
+        let (peer, client, admin) = (endpoint, endpoint, endpoint);
+        let context = NodeContext {
+            node,
+            nodes: 1,
+            incarnation: 0,
+            data: PathBuf::new(),
+            addresses: crate::Addresses { peer, client, admin, peers: vec![], ports: vec![] },
+            run_id: String::new(),
+            token: String::new(),
+            lossy: false,
+            clock: Vec::new(),
+            leaves: false,
+            parent: None,
+        };
+        let (folder, log) = (PathBuf::new(), OnceLock::new());
+        CommandRunner { host: None, context, endpoint, folder, log, assertions: None }
+    }
+
     /// Address of the node for clients.
     pub(crate) const fn endpoint(&self) -> SocketAddr {
         self.endpoint

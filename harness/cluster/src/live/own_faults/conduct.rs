@@ -312,3 +312,42 @@ fn one_line(end: &CommandEnd, attempt: u32) -> String {
     let attempt = if attempt > 1 { format!(" in attempt {attempt}") } else { String::new() };
     format!("{}{attempt}{output}", end.words)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START_TIMEOUT: Duration = Duration::from_mins(5);
+
+    /// Time after which a heal gives up a node that stays in this state, whatever is asked of it.
+    async fn time_to_give_up(state: NodeState) -> Duration {
+        let (requests, mut supervisor) = mpsc::unbounded_channel::<NodeRequest>();
+        tokio::spawn(async move {
+            while let Some(request) = supervisor.recv().await {
+                let _ = request.answer.send(NodeOutcome::unchanged(""));
+            }
+        });
+        let status = NodeStatus { state, admin: None, roles: None, is_wiped: false };
+        let conduct = Conduct {
+            id: FaultId(1),
+            node: NodeId(1),
+            recipe: FaultRecipe { start_timeout: START_TIMEOUT, ..FaultRecipe::default() },
+            point: Failpoint::default(),
+            progress: Mutex::new(Progress::InForce),
+            commands: Arc::new(CommandRunner::without_host(NodeId(1))),
+            requests: requests.downgrade(),
+            status: Arc::new(Mutex::new(status)),
+            others: Arc::default(),
+            driver_events: mpsc::unbounded_channel().0,
+        };
+        let began = Instant::now();
+        assert!(conduct.bring_back(&mut Evidence::new()).await.is_err());
+        began.elapsed()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_heal_awaits_a_starting_node_but_not_a_crashed_one() {
+        assert_eq!(time_to_give_up(NodeState::Starting).await.as_secs(), START_TIMEOUT.as_secs());
+        assert_eq!(time_to_give_up(NodeState::Down).await.as_secs(), CRASHED_TIME.as_secs());
+    }
+}
