@@ -33,6 +33,8 @@ class Planted(Enum):
     # Only n2 does, or only partition 1.
     REFUSING_NODE = "refusing-node"
     REFUSING_PARTITION = "refusing-partition"
+    # Or all nodes do, but only for the keys that they had at the restart.
+    REFUSING_OLD_KEYS = "refusing-old-keys"
     # As `DATA_LOSS`, but only if the nodes were down for longer than `times.notice`.
     LOSS_AFTER_NOTICE = "loss-after-notice"
     # n2 answers reads with the data of the restart.
@@ -73,6 +75,8 @@ CONVERGENT = ("pn-counter", "g-counter", "g-set", "or-set", "broadcast", "lww-re
 # Convergence forbids no passing answer, and ids have no reads.
 WITHOUT_WRONG_READS = (*CONVERGENT, "unique-ids")
 POLLED = ("log", "broker", "watch")
+REWRITING_TRANSACTIONS = ("list-append", "rw-register", "write-skew", "monotonic")
+WITH_OLD_KEYS = ("register", "kv-append", "set", "counter", *REWRITING_TRANSACTIONS)
 # One workload for each way of reading in the end. They get the cells that cost many runs.
 TYPICAL = ("register", "queue", "broker", "rw-register")
 
@@ -158,6 +162,7 @@ def partial_defects(workload: str) -> list[ObjectCell]:
     defects = [Planted.REFUSED_CHANGES] if awaits_changes else []
     defects += [Planted.REFUSING_NODE] if awaits_changes else []
     defects += [Planted.REFUSING_PARTITION] if workload in ("log", "broker") else []
+    defects += [Planted.REFUSING_OLD_KEYS] if workload in WITH_OLD_KEYS else []
     defects += [Planted.FORGOTTEN_COMMITS] if workload == "broker" else []
     return [ObjectCell(defect, workload, Use.RUN) for defect in defects]
 
@@ -209,6 +214,7 @@ SAMPLED = (
     "refused-changes/list-append/virtual/run",
     "loss-after-notice/queue/virtual/run",
     "refusing-node/write-skew/virtual/run",
+    "refusing-old-keys/register/virtual/run",
     "refusing-partition/log/virtual/run",
     "sometimes-dropped-writes/broker/virtual/*",
 )

@@ -77,7 +77,7 @@ def arguments(cell: ObjectCell, use: Use, folder: Path, seed: int) -> list[str]:
     # Until a counter has had time to converge, a missing add may only be late.
     recovery_limit = "15s" if cell.workload in ("pn-counter", "g-counter") else "1s"
     # Only many refusals rule out chance.
-    refusals = (Planted.REFUSED_CHANGES, Planted.REFUSING_NODE)
+    refusals = (Planted.REFUSED_CHANGES, Planted.REFUSING_NODE, Planted.REFUSING_OLD_KEYS)
     recovery_limit = "5s" if cell.defect in refusals else recovery_limit
     # A partition gets few of the sends, and a frozen copy may only be late too.
     is_slow = cell.defect in (Planted.REFUSING_PARTITION, Planted.FROZEN_COPY)
@@ -89,7 +89,8 @@ def arguments(cell: ObjectCell, use: Use, folder: Path, seed: int) -> list[str]:
         settings |= {"nemesis": "kill:all", "rate": rate // 4}
     elif use is Use.RUN and cell.defect in (Planted.DROPPED_WRITES, Planted.FROZEN_COPY):
         settings |= {"time-limit": LOAD_OF_MANY_RUNS}
-    options = {"keys": str(KEYS)}
+    # Most changes after the restart must then go to new keys, and succeed.
+    options = {"keys": str(10 * KEYS if cell.defect is Planted.REFUSING_OLD_KEYS else KEYS)}
     if cell.workload == "rw-register":
         # With single steps, a stale read and a loss are the same anomaly.
         options["max-txn-length"] = "1"

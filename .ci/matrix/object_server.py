@@ -166,6 +166,10 @@ class Node:
             "refused-changes": True,
             "refusing-node": via == ["n2"],
             "refusing-partition": correct.data.get(1) != self.states[-1].data.get(1),
+            "refusing-old-keys": any(
+                correct.data.get(key) != self.states[-1].data.get(key)
+                for key in self.states[0].data
+            ),
         }
         for defect, applies in refusals.items():
             if is_change and applies and self.has_since_restart(defect):

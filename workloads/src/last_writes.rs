@@ -16,6 +16,8 @@ const FIRST_SINGLE_KEY: i64 = 1_000_000_000;
 const INTERVAL_MIN: Nanos = Nanos::from_millis(100);
 /// Largest number of them in a load of the planned length.
 const PLANNED_KEYS_MAX: u64 = 500;
+/// Largest number of them that the load takes in a row, until one has an acknowledged write.
+const FIRST_KEYS_MAX: usize = 20;
 
 /// Another generator, whose final reads wait for its last writes.
 pub struct LastWrites {
@@ -35,8 +37,10 @@ struct SingleKeys {
     interval: Nanos,
     now: Nanos,
     due: Nanos,
-    /// At least every second write stays with the other keys.
+    /// At least every second write stays with the other keys, apart from the first ones.
     may_take_next: bool,
+    /// Whether one of them has an acknowledged write.
+    has_evidence: bool,
 }
 
 #[derive(Default)]
@@ -71,11 +75,26 @@ impl LastWrites {
         let interval = INTERVAL_MIN.max(Nanos(load.0 / PLANNED_KEYS_MAX));
         LastWrites { singles: Some(SingleKeys { interval, ..SingleKeys::default() }), ..self }
     }
+
+    fn note_invocation(&mut self, thread: u32) {
+        self.invocations += 1;
+        self.invoked.insert(thread, self.invocations);
+    }
 }
 
 impl SingleKeys {
     fn offer(&mut self, write: &mut Operation) {
-        if std::mem::replace(&mut self.may_take_next, true) && self.now >= self.due {
+        use Function::{Add, Append, Cas, Put, Write};
+        // Otherwise an early loss could take only writes whose evidence a later one erases.
+        let is_first = !self.has_evidence && self.keys.len() < FIRST_KEYS_MAX;
+        let takes = match write.function {
+            Write | Put | Append | Add => {
+                std::mem::replace(&mut self.may_take_next, true) && self.now >= self.due || is_first
+            }
+            Cas => is_first && pair(&write.value).is_some_and(|(expected, _)| expected.is_nil()),
+            _ => false,
+        };
+        if takes {
             let number = FIRST_SINGLE_KEY + self.keys.len() as i64;
             write.key = match write.key {
                 Value::Text(_) => Value::text(format!("k{number}")),
@@ -150,16 +169,20 @@ impl Generator for LastWrites {
     }
 
     fn next(&mut self, thread: u32, node: NodeId) -> Option<Operation> {
-        use Function::{Add, Append, Put, Write};
         let mut operation = self.inner.next(thread, node)?;
-        if let Some(singles) = &mut self.singles
-            && matches!(operation.function, Write | Put | Append | Add)
-        {
+        if let Some(singles) = &mut self.singles {
             singles.offer(&mut operation);
         }
-        self.invocations += 1;
-        self.invoked.insert(thread, self.invocations);
+        self.note_invocation(thread);
         Some(operation)
+    }
+
+    fn read_again(&self, earlier: &Operation) -> Option<Operation> {
+        self.inner.read_again(earlier)
+    }
+
+    fn change_again(&mut self, thread: u32, earlier: &Operation) -> Option<Operation> {
+        self.inner.change_again(thread, earlier).inspect(|_| self.note_invocation(thread))
     }
 
     fn completed(&mut self, thread: u32, operation: &Operation, outcome: &Outcome) {
@@ -171,6 +194,9 @@ impl Generator for LastWrites {
             Outcome::Info(_) => None,
             Outcome::Fail(_) => return,
         };
+        if let Some(singles) = self.singles.as_mut().filter(|it| !it.has_evidence) {
+            singles.has_evidence = answer.is_some() && singles.keys.contains(&operation.key);
+        }
         let key = self.keys.entry(operation.key.clone()).or_default();
         let (value, ended) = (&operation.value, answer.map(|_| self.invocations));
         match (operation.function, answer) {
@@ -245,7 +271,7 @@ impl Generator for LastWrites {
 
 #[cfg(test)]
 mod tests {
-    use tribunal_history::Seed;
+    use tribunal_history::{ErrorClass, Seed};
 
     use super::*;
     use crate::{GeneratorOptions, find};
@@ -287,6 +313,39 @@ mod tests {
             let singles = load.final_reads().iter().filter(is_single).count();
             assert!((50..=101).contains(&singles), "{workload}: {singles}");
         }
+    }
+
+    /// Whether each change of a load has a key of its own, if the first `refused` ones fail.
+    fn first_changes(seed: u64, refused: usize) -> Vec<bool> {
+        let options = GeneratorOptions::read(Seed(seed), 1, &Default::default()).unwrap();
+        let inner = (find("register").unwrap().generator)(&options);
+        let mut load = LastWrites::new(inner).with_single_keys(Nanos::from_secs(10));
+        let mut changes = Vec::new();
+        while changes.len() < refused + 2 {
+            let operation = load.next(0, NodeId(1)).unwrap();
+            let mut outcome = Outcome::Ok(Value::Nil);
+            if operation.function != Function::Read {
+                changes.push(load.is_on_single_key(&operation));
+                if changes.len() <= refused {
+                    outcome = Outcome::Fail(ErrorClass::Rejected);
+                }
+            }
+            load.completed(0, &operation, &outcome);
+        }
+        changes
+    }
+
+    #[test]
+    fn the_first_acknowledged_change_is_never_overwritten() {
+        for seed in 0..50 {
+            assert_eq!(first_changes(seed, 0), [true, false], "{seed}");
+            assert_eq!(first_changes(seed, 2), [true, true, true, false], "{seed}");
+        }
+    }
+
+    #[test]
+    fn refused_changes_take_only_a_few_keys_in_a_row() {
+        assert_eq!(first_changes(1, 100).iter().filter(|it| **it).count(), FIRST_KEYS_MAX);
     }
 
     #[test]

@@ -185,6 +185,21 @@ impl Generator for MixGenerator {
         self.final_polls.as_ref()?.next_part(read, result)
     }
 
+    fn read_again(&self, earlier: &Operation) -> Option<Operation> {
+        // The last function of a queue or a log is no plain read.
+        let has_read = matches!(self.mix.last, Function::Read | Function::Get);
+        (has_read && self.mix.uses.is_some())
+            .then(|| Operation { key: earlier.key.clone(), ..self.probe() })
+    }
+
+    fn change_again(&mut self, number: u32, earlier: &Operation) -> Option<Operation> {
+        let (threads, values) = (self.threads.len() as u32, self.mix.values);
+        let thread = self.threads.get_mut(number as usize)?;
+        let mut arguments = Arguments { thread, number, threads, values, seen: None };
+        let value = (self.mix.argument)(earlier.function, &mut arguments);
+        Some(Operation { value, ..earlier.clone() })
+    }
+
     fn probe(&self) -> Operation {
         // If there is only one key, read this key: the answers then show whether the nodes agree.
         let has_one_key = self.mix.uses.is_none() && self.mix.last.is_read();

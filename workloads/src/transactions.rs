@@ -46,6 +46,8 @@ pub struct Transactions {
     /// Weights of the slots, each added to those before it.
     weight_sums: Vec<u64>,
     written: BTreeSet<u64>,
+    /// Number of writes that returned to an old key. Their values follow those of its slot.
+    repeated_writes: i64,
 }
 
 impl Transactions {
@@ -69,6 +71,7 @@ impl Transactions {
             slots: KeySlots::new(count),
             weight_sums: sums.collect(),
             written: BTreeSet::new(),
+            repeated_writes: 0,
         }
     }
 
@@ -144,6 +147,14 @@ fn step(name: &str, key: i64, value: Value) -> Value {
     Value::List([Value::text(name), Value::Int(key), value].into())
 }
 
+/// Name and key of the first step of a transaction that writes.
+fn first_write(transaction: &Operation) -> Option<(&str, i64)> {
+    transaction.value.as_array()?.iter().find_map(|step| match step.as_array()? {
+        [Value::Text(name), Value::Int(key), _] if &**name != "r" => Some((&**name, *key)),
+        _ => None,
+    })
+}
+
 pub(crate) fn read(key: u64) -> Value {
     step("r", key as i64, Value::Nil)
 }
@@ -167,6 +178,23 @@ impl Generator for Transactions {
         // The system may support no longer transactions than those of the load.
         let length = (self.shape.length_max as usize).clamp(1, FINAL_READS_MAX);
         reads.chunks(length).map(|reads| transaction(reads.to_vec())).collect()
+    }
+
+    fn read_again(&self, earlier: &Operation) -> Option<Operation> {
+        let (_, key) = first_write(earlier)?;
+        // It writes each key only once.
+        (self.pattern != TransactionPattern::LongFork).then(|| transaction(vec![read(key as u64)]))
+    }
+
+    fn change_again(&mut self, _thread: u32, earlier: &Operation) -> Option<Operation> {
+        let (name, key) = first_write(earlier)?;
+        self.repeated_writes += 1;
+        let limit = self.shape.writes_per_key.max(SKEW_WRITES);
+        let write = step(name, key, Value::Int(i64::from(limit) + self.repeated_writes));
+        // These patterns read a register before they write it, which shows the order of versions.
+        let reads =
+            matches!(self.pattern, TransactionPattern::WriteSkew | TransactionPattern::Monotonic);
+        Some(transaction(reads.then(|| read(key as u64)).into_iter().chain([write]).collect()))
     }
 
     fn probe(&self) -> Operation {

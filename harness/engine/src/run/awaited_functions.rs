@@ -4,8 +4,8 @@
 //! forever would pass them.
 //!
 //! The load therefore goes on until each kind of operation that has ever succeeded has done so
-//! since the last heal. The changes on one node and the sends to one partition are kinds of their
-//! own. The wait also ends in these cases:
+//! since the last heal. The changes on one node, the sends to one partition and the changes of an
+//! old key are kinds of their own. The wait also ends in these cases:
 //!
 //! - The recovery limit passes while other operations succeed. The gate of the kind fails. The kind
 //!   counts as stuck only if chance cannot explain its failures.
@@ -14,6 +14,7 @@
 //! - The load no longer draws the kind, which stays untested too.
 
 mod kind;
+mod old_key;
 
 use std::collections::BTreeMap;
 
@@ -23,6 +24,7 @@ use tribunal_history::{ErrorClass, Function, Nanos, NodeId, Operation, Outcome, 
 use super::{Outstanding, Run};
 use kind::Part;
 pub(super) use kind::{Kind, Outcomes};
+use old_key::OldKey;
 
 /// Number of other operations after which the load is taken to have dropped a function.
 const OTHERS_MAX: u64 = 100;
@@ -48,6 +50,7 @@ pub(super) struct AwaitedFunctions {
     first_changes: BTreeMap<NodeId, u64>,
     /// Whether a change failed before the first fault.
     has_first_failure: bool,
+    old_key: OldKey,
     /// Beginning of the wait; `None` unless it has begun.
     pub(super) since: Option<Nanos>,
     /// Thread that sends a probe during the wait. The generator knows nothing of that operation.
@@ -95,8 +98,12 @@ fn has_swapped(operation: &Operation, outcome: &Outcome) -> bool {
 
 impl Run {
     /// Kinds to which an operation belongs: that of the whole system, and then those of its parts.
-    fn kinds_of(&self, it: &Outstanding) -> impl Iterator<Item = Kind> + use<> {
+    fn kinds_of(&self, it: &Outstanding) -> Vec<Kind> {
         let whole = Kind::of(&it.operation, self.generator.is_assigned(it.thread));
+        // Failures on the old key say nothing of the other keys.
+        if self.phases.functions.old_key.is_changed_by(it) {
+            return vec![whole.with_part(Some(Part::OldKey))];
+        }
         let node = self.threads.all[it.thread as usize].node;
         let node = whole.only_changes(self.object).then_some(Part::Node(node));
         let partition = match (it.operation.function, &it.operation.key) {
@@ -104,7 +111,7 @@ impl Run {
             _ => None,
         };
         let parts = node.into_iter().chain(partition).map(move |it| whole.with_part(Some(it)));
-        std::iter::once(whole).chain(parts)
+        std::iter::once(whole).chain(parts).collect()
     }
 
     /// Counts the outcome of an operation on this node.
@@ -126,6 +133,9 @@ impl Run {
         }
         if self.generator.is_on_single_key(&done.operation) {
             return;
+        }
+        if let Outcome::Ok(_) = outcome {
+            self.phases.functions.old_key.note_success(whole, done);
         }
         let is_empty = |result| self.generator.is_empty_answer(&done.operation, result);
         let (has_worked, was_empty) = match outcome {
@@ -196,10 +206,24 @@ impl Run {
     pub(super) fn await_functions(&mut self, now: Nanos, out: &mut Vec<Command>) -> bool {
         let heals = self.faults.entries().iter().filter_map(|entry| entry.record.healed);
         let healed = heals.max().unwrap_or_default();
+        let since = self.phases.functions.since.unwrap_or(now);
+        if self.await_kinds(now, (healed, since), out) {
+            return true;
+        }
+        let has_given_up = self.phases.functions.since.is_some();
+        !has_given_up && self.add_old_key(healed) && self.await_kinds(now, (healed, since), out)
+    }
+
+    /// Continues the load while a kind has yet to succeed. Returns whether the run still waits.
+    fn await_kinds(
+        &mut self,
+        now: Nanos,
+        (healed, since): (Nanos, Nanos),
+        out: &mut Vec<Command>,
+    ) -> bool {
         // With one key, the first write after the heal could hide that the copies differ.
         let may_begin = !self.last_answers.are_compared();
         let (functions, limit) = (&self.phases.functions, self.plan.recovery_limit);
-        let since = functions.since.unwrap_or(now);
         let silence = limit.min(SILENCE_MAX);
         let answers = |node: &NodeId| functions.answered.get(node).is_some_and(|it| *it >= healed);
         let is_awaited = |(kind, outcomes): &(&Kind, &Outcomes)| {
@@ -222,6 +246,8 @@ impl Run {
             let failing = outcomes.failed.map_or(healed, |(first, _)| first.max(healed));
             // The rest of the system may have served while a part was under its fault.
             outcomes.was_failing_at(functions.last_ok) && kind.part.is_none()
+                // The wait for it began only after the other keys had worked.
+                || kind.part == Some(Part::OldKey)
                 || functions.answered.values().any(|it| *it > failing)
         });
         let failing = awaited.iter().filter(|it| it.1.has_failed_since(healed));

@@ -286,7 +286,7 @@ impl Run {
             let node = self.threads.all[index as usize].node;
             let operation = match self.threads.is_scripted() {
                 true => self.threads.scripted(index),
-                false => self.generator.next(index, node),
+                false => self.revisit(now, index).or_else(|| self.generator.next(index, node)),
             };
             match operation {
                 Some(operation) => {

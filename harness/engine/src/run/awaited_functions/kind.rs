@@ -34,6 +34,8 @@ enum Poller {
 pub(in crate::run) enum Part {
     Node(NodeId),
     Partition(i64),
+    /// The first key that the load has changed.
+    OldKey,
 }
 
 impl Kind {
@@ -67,6 +69,11 @@ impl Kind {
     pub(in crate::run) const fn is_plain_write(self) -> bool {
         use Function::{Add, Append, Enqueue, Put, Send, Write};
         matches!(self.function, Write | Put | Append | Add | Enqueue | Send)
+    }
+
+    /// Whether it is a plain write or a writing transaction, which no earlier change can forbid.
+    pub(super) fn can_be_repeated(self) -> bool {
+        self.is_plain_write() || self.function == Function::Txn && self.is_change
     }
 
     /// Whether the load goes without it for long times, and still comes back to it.
@@ -163,6 +170,7 @@ impl Outcomes {
         match kind.part {
             Some(Part::Node(node)) => format!("{function} on {node}"),
             Some(Part::Partition(number)) => format!("{function} to partition {number}"),
+            Some(Part::OldKey) => format!("{function} on an old key"),
             None if kind.poller == Some(Poller::Assigned) => format!("{function} after assign"),
             None => function,
         }

@@ -223,6 +223,84 @@ fn adds_to_single_keys_do_not_stand_for_the_others() {
     assert_eq!(run("set", refuses_old_keys).0, ["a write"]);
 }
 
+/// Keys that an operation changes.
+fn changed_keys(operation: &Operation) -> Vec<Value> {
+    let steps = operation.value.as_array().unwrap_or_default().iter().filter_map(Value::as_array);
+    match operation.function {
+        Function::Txn => {
+            steps.filter(|it| it[0].as_text() != Some("r")).map(|it| it[1].clone()).collect()
+        }
+        _ => Vec::from_iter(is_change(operation).then(|| operation.key.clone())),
+    }
+}
+
+/// Failed gates of a run in which the keys that were changed in the first second answer changes
+/// with `outcome`, for this time after the heal.
+fn with_stuck_old_keys(workload: &str, outcome: &Outcome, time: Nanos) -> Vec<String> {
+    let (mut old, mut count) = (BTreeSet::new(), 0);
+    let mut defect = |_, it: &Operation, healed: Option<Nanos>| {
+        count += 1;
+        old.extend(changed_keys(it).into_iter().filter(|_| count <= 200));
+        let is_old = changed_keys(it).iter().any(|key| old.contains(key));
+        (is_old && healed? < time).then(|| outcome.clone())
+    };
+    // By then, the load has left all these keys.
+    let longer = |plan: &mut Plan| plan.time_limit = Nanos::from_secs(60);
+    run_changed(workload, (&[], 10), &longer, &mut defect).0
+}
+
+#[test]
+fn old_keys_must_accept_changes_again() {
+    for (workload, function) in [
+        ("register", "write"),
+        ("kv-append", "append"),
+        ("set", "add"),
+        ("counter", "add"),
+        ("list-append", "writing txn"),
+        ("rw-register", "writing txn"),
+        ("write-skew", "writing txn"),
+        ("monotonic", "writing txn"),
+    ] {
+        for outcome in [REFUSED, Outcome::Info(ErrorClass::Timeout)] {
+            let failed = |time| with_stuck_old_keys(workload, &outcome, time);
+            assert_eq!(failed(Nanos::MAX), [format!("{function} on an old key")], "{workload}");
+            assert_eq!(failed(Nanos::from_secs(4)), [""; 0], "{workload}");
+        }
+    }
+}
+
+#[test]
+fn an_old_key_is_read_first_and_gets_a_new_value() {
+    for workload in ["register", "kv-append", "list-append", "write-skew"] {
+        let mut operations = Vec::new();
+        let longer = |plan: &mut Plan| plan.time_limit = Nanos::from_secs(60);
+        run_changed(workload, (&[], 10), &longer, &mut |_, it, healed| {
+            operations.push((it.clone(), healed.is_some()));
+            None
+        });
+        let key = operations.iter().find_map(|it| changed_keys(&it.0).first().cloned()).unwrap();
+        let is_on_key = |it: &Operation| {
+            let steps = it.value.as_array().unwrap_or_default().iter().filter_map(Value::as_array);
+            it.key == key || steps.map(|it| &it[1]).any(|it| *it == key)
+        };
+        operations.retain(|it| is_on_key(&it.0));
+        let (earlier, later): (Vec<_>, Vec<_>) = operations.into_iter().partition(|it| !it.1);
+        assert!(!is_change(&later[0].0), "{workload}");
+        let change = &later.iter().find(|it| is_change(&it.0)).expect(workload).0;
+        assert!(earlier.iter().all(|it| it.0 != *change), "{workload}");
+    }
+}
+
+#[test]
+fn an_old_key_may_be_served_by_only_one_node() {
+    for leader in 1..=5 {
+        let mut defect = |(_, node), it: &Operation, _| {
+            (is_change(it) && node != NodeId(leader)).then_some(REFUSED)
+        };
+        assert_eq!(run_with("kv-append", (&[], 10), &mut defect).0, [""; 0]);
+    }
+}
+
 #[test]
 fn a_function_may_be_late_or_refused_by_design() {
     let cases: [(&str, Defect); 3] = [

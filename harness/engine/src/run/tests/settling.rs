@@ -122,6 +122,11 @@ impl Ended {
         later.map(|call| (call.node, &call.key)).collect::<BTreeSet<_>>().len() == keys.len() * 4
     }
 
+    /// End of the load, which goes on after [`LOAD_END`] until an old key has been changed.
+    fn healed_at(&self) -> Nanos {
+        self.run.phases.healed_at.unwrap()
+    }
+
     fn has_new_clients_from(&self, from: Nanos) -> bool {
         let (old, new): (Vec<_>, Vec<_>) = self.calls.iter().partition(|call| call.at < from);
         !new.is_empty() && new.iter().all(|new| old.iter().all(|old| old.process != new.process))
@@ -183,7 +188,7 @@ fn healthy_roles_need_no_long_wait_and_show_no_failover() {
 fn only_other_projects_get_new_clients_and_reads_of_all_copies() {
     for is_own_system in [false, true] {
         let ended = Case { is_own_system, ..PLAIN }.run();
-        assert_eq!(ended.has_new_clients_from(LOAD_END), !is_own_system);
+        assert_eq!(ended.has_new_clients_from(ended.healed_at()), !is_own_system);
         assert_eq!(ended.closed_clients > 0, !is_own_system);
         assert_eq!(ended.reads_every_copy_from(LOAD_END), !is_own_system);
     }
@@ -192,7 +197,7 @@ fn only_other_projects_get_new_clients_and_reads_of_all_copies() {
 #[test]
 fn clients_that_may_hold_locks_stay_connected() {
     let ended = Case { object: Object::Lock, ..PLAIN }.run();
-    assert!(!ended.has_new_clients_from(LOAD_END) && ended.closed_clients == 0);
+    assert!(!ended.has_new_clients_from(ended.healed_at()) && ended.closed_clients == 0);
     let ended = Case { object: Object::Lock, roles: &[(0, "LFFF"), (4, "FLFF")], ..PLAIN }.run();
     assert!(ended.has_new_clients_from(Nanos::from_secs(6)) && ended.closed_clients == 0);
 }

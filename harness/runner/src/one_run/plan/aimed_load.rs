@@ -108,6 +108,14 @@ impl Generator for AimedLoad {
         self.workload.after_failure(read)
     }
 
+    fn read_again(&self, earlier: &Operation) -> Option<Operation> {
+        self.workload.read_again(earlier)
+    }
+
+    fn change_again(&mut self, thread: u32, earlier: &Operation) -> Option<Operation> {
+        self.workload.change_again(thread, earlier)
+    }
+
     fn probe(&self) -> Operation {
         self.workload.probe()
     }
