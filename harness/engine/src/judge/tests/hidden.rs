@@ -82,6 +82,16 @@ fn allowed_stale_reads_cover_exactly_the_older_texts() {
 }
 
 #[test]
+fn an_allowed_stale_read_hides_no_later_swap() {
+    let calls = concat!(
+        r#"put 0 "a,"; append 0 "b,"; append 0 "c,"; get 0 "a,"; append 0 "d,"; append 0 "e,"; "#,
+        r#"get 0 "a,b,d,c,"; append 0 "f,"; put 0 "g,"; put 0 "z," | get 0 "z,""#
+    );
+    let sorted = judged("kv-append", level("linearizable", &[], &["stale read"]), calls);
+    assert_eq!(failures(&sorted), ["not linearizable"]);
+}
+
+#[test]
 fn an_allowed_duplicate_hides_no_other_defect_of_its_read() {
     let failures = |allows, read| failures_of_text(allows, "a! b c d", read);
     let (duplicates, both) = (&["duplicate append"][..], &["duplicate append", "stale read"][..]);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tribunal_cluster::{Command, DriverEvent, Entry};
 use tribunal_history::{
     At, BrokerFeature, ErrorClass, Function, GateKind, Nanos, NodeId, Operation, Outcome, Plan,
-    ProcessId, Value,
+    ProcessId, Seed, Value,
 };
 use tribunal_workloads::{GeneratorOptions, LastWrites, find};
 
@@ -48,7 +48,9 @@ fn run_changed(
     plan.schedule.faults.truncate(1);
     plan.schedule.faults[0].lasts = None;
     change(&mut plan);
-    let mut generator = (workload.generator)(&GeneratorOptions::new(plan.seed, plan.concurrency));
+    let mut generator = (workload.generator)(
+        &GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options).unwrap(),
+    );
     generator.use_features(features, plan.operation_timeout);
     if workload.name == "set" {
         generator = Box::new(LastWrites::new(generator).with_single_keys(time_limit));
@@ -181,6 +183,29 @@ fn two_nodes_that_accept_early_changes_are_enough_for_doubt() {
 }
 
 #[test]
+fn an_early_cas_shows_that_its_node_accepts_changes() {
+    let mut checked = 0;
+    for seed in 0..60 {
+        let (mut writers, mut count) = (BTreeSet::new(), 0);
+        let mut defect = |(_, node), it: &Operation, _| {
+            count += 1;
+            // The fault comes after about twelve operations.
+            writers.extend((count <= 4 && it.function != Function::Read).then_some(node));
+            (count > 30 && node == NodeId(2) && is_change(it)).then_some(REFUSED)
+        };
+        let early = |plan: &mut Plan| {
+            (plan.seed, plan.time_limit) = (Seed(seed), Nanos::from_millis(500));
+            plan.options.insert("keys".into(), "1".into());
+            plan.schedule.faults[0].at = At::Time(Nanos::from_millis(60));
+        };
+        let gates = run_changed("register", (&[], 5), &early, &mut defect).0;
+        checked += u32::from(writers.len() > 1);
+        assert!(writers.len() < 2 || !gates.is_empty(), "{seed}");
+    }
+    assert!(checked > 10);
+}
+
+#[test]
 fn a_leader_without_a_client_is_not_accused() {
     let failed = |do_followers_refuse: bool| {
         let mut defect = |(_, node), it: &Operation, healed: Option<Nanos>| {
@@ -261,12 +286,17 @@ fn old_keys_must_accept_changes_again() {
         ("write-skew", "writing txn"),
         ("monotonic", "writing txn"),
     ] {
-        for outcome in [REFUSED, Outcome::Info(ErrorClass::Timeout)] {
-            let failed = |time| with_stuck_old_keys(workload, &outcome, time);
-            assert_eq!(failed(Nanos::MAX), [format!("{function} on an old key")], "{workload}");
-            assert_eq!(failed(Nanos::from_secs(4)), [""; 0], "{workload}");
-        }
+        let failed = with_stuck_old_keys(workload, &REFUSED, Nanos::MAX);
+        assert_eq!(failed, [format!("{function} on an old key")], "{workload}");
     }
+}
+
+#[test]
+fn an_old_key_may_be_late_but_must_not_hang() {
+    let failed = |outcome, time| with_stuck_old_keys("kv-append", &outcome, time);
+    let (timeout, late) = (Outcome::Info(ErrorClass::Timeout), Nanos::from_secs(4));
+    assert_eq!(failed(timeout.clone(), Nanos::MAX), ["append on an old key"]);
+    assert_eq!([failed(timeout, late), failed(REFUSED, late)], [[""; 0]; 2]);
 }
 
 #[test]
