@@ -84,17 +84,9 @@ impl LastWrites {
 
 impl SingleKeys {
     fn offer(&mut self, write: &mut Operation) {
-        use Function::{Add, Append, Cas, Put, Write};
         // Otherwise an early loss could take only writes whose evidence a later one erases.
         let is_first = !self.has_evidence && self.keys.len() < FIRST_KEYS_MAX;
-        let takes = match write.function {
-            Write | Put | Append | Add => {
-                std::mem::replace(&mut self.may_take_next, true) && self.now >= self.due || is_first
-            }
-            Cas => is_first && pair(&write.value).is_some_and(|(expected, _)| expected.is_nil()),
-            _ => false,
-        };
-        if takes {
+        if std::mem::replace(&mut self.may_take_next, true) && self.now >= self.due || is_first {
             let number = FIRST_SINGLE_KEY + self.keys.len() as i64;
             write.key = match write.key {
                 Value::Text(_) => Value::text(format!("k{number}")),
@@ -169,8 +161,11 @@ impl Generator for LastWrites {
     }
 
     fn next(&mut self, thread: u32, node: NodeId) -> Option<Operation> {
+        use Function::{Add, Append, Put, Write};
         let mut operation = self.inner.next(thread, node)?;
-        if let Some(singles) = &mut self.singles {
+        if let Some(singles) = &mut self.singles
+            && matches!(operation.function, Write | Put | Append | Add)
+        {
             singles.offer(&mut operation);
         }
         self.note_invocation(thread);
@@ -315,37 +310,37 @@ mod tests {
         }
     }
 
-    /// Whether each change of a load has a key of its own, if the first `refused` ones fail.
-    fn first_changes(seed: u64, refused: usize) -> Vec<bool> {
+    /// Whether each write of a load has a key of its own, if the first `refused` ones fail.
+    fn first_writes(seed: u64, refused: usize) -> Vec<bool> {
         let options = GeneratorOptions::read(Seed(seed), 1, &Default::default()).unwrap();
         let inner = (find("register").unwrap().generator)(&options);
         let mut load = LastWrites::new(inner).with_single_keys(Nanos::from_secs(10));
-        let mut changes = Vec::new();
-        while changes.len() < refused + 2 {
+        let mut writes = Vec::new();
+        while writes.len() < refused + 2 {
             let operation = load.next(0, NodeId(1)).unwrap();
             let mut outcome = Outcome::Ok(Value::Nil);
-            if operation.function != Function::Read {
-                changes.push(load.is_on_single_key(&operation));
-                if changes.len() <= refused {
+            if operation.function == Function::Write {
+                writes.push(load.is_on_single_key(&operation));
+                if writes.len() <= refused {
                     outcome = Outcome::Fail(ErrorClass::Rejected);
                 }
             }
             load.completed(0, &operation, &outcome);
         }
-        changes
+        writes
     }
 
     #[test]
-    fn the_first_acknowledged_change_is_never_overwritten() {
+    fn the_first_acknowledged_write_is_never_overwritten() {
         for seed in 0..50 {
-            assert_eq!(first_changes(seed, 0), [true, false], "{seed}");
-            assert_eq!(first_changes(seed, 2), [true, true, true, false], "{seed}");
+            assert_eq!(first_writes(seed, 0), [true, false], "{seed}");
+            assert_eq!(first_writes(seed, 2), [true, true, true, false], "{seed}");
         }
     }
 
     #[test]
-    fn refused_changes_take_only_a_few_keys_in_a_row() {
-        assert_eq!(first_changes(1, 100).iter().filter(|it| **it).count(), FIRST_KEYS_MAX);
+    fn refused_writes_take_only_a_few_keys_in_a_row() {
+        assert_eq!(first_writes(1, 100).iter().filter(|it| **it).count(), FIRST_KEYS_MAX);
     }
 
     #[test]
