@@ -89,7 +89,7 @@ def arguments(cell: ObjectCell, use: Use, folder: Path, seed: int) -> list[str]:
         settings |= {"nemesis": "kill:all", "rate": rate // 4}
     elif use is Use.RUN and cell.defect in (Planted.DROPPED_WRITES, Planted.FROZEN_COPY):
         settings |= {"time-limit": LOAD_OF_MANY_RUNS}
-    # Most changes after the restart must then go to new keys, and succeed.
+    # With many keys, most changes after the restart go to new ones and succeed.
     options = {"keys": str(10 * KEYS if cell.defect is Planted.REFUSING_OLD_KEYS else KEYS)}
     if cell.workload == "rw-register":
         # With single steps, a stale read and a loss are the same anomaly.

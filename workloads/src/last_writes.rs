@@ -84,7 +84,7 @@ impl LastWrites {
 
 impl SingleKeys {
     fn offer(&mut self, write: &mut Operation) {
-        // Otherwise an early loss could take only writes whose evidence a later one erases.
+        // The first writes all get such keys. On other keys, a later write would hide their loss.
         let is_first = !self.has_evidence && self.keys.len() < FIRST_KEYS_MAX;
         if std::mem::replace(&mut self.may_take_next, true) && self.now >= self.due || is_first {
             let number = FIRST_SINGLE_KEY + self.keys.len() as i64;

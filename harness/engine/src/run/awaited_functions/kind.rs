@@ -119,8 +119,8 @@ pub(in crate::run) struct Outcomes {
 }
 
 impl Outcomes {
-    /// Outcomes with one success at time zero, for a node that has not yet accepted a change which
-    /// others have. The run counts failures only after a success.
+    /// Outcomes with one success at time zero, for a node or an old key that has yet to accept a
+    /// change which others have. The run counts failures only after a success.
     pub(super) fn of_presumed_success() -> Outcomes {
         Outcomes { successes: 1, ..Outcomes::default() }
     }
